@@ -1,29 +1,19 @@
+using Graft.Network;
+
 namespace Graft.Cli;
 
 /// <summary>A file up to a length, however much longer it has become.</summary>
-internal sealed class BoundedStream(FileStream file, long length) : Stream
+internal sealed class BoundedStream(FileStream file, long length) : PlainStream
 {
     public override bool CanRead => true;
 
     public override bool CanSeek => true;
 
-    public override bool CanWrite => false;
-
     public override long Length => length;
 
     public override long Position { get => file.Position; set => file.Position = value; }
 
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
     public override int Read(Span<byte> buffer) => file.Read(buffer[..(int)Math.Clamp(length - file.Position, 0, buffer.Length)]);
 
     public override long Seek(long offset, SeekOrigin origin) => file.Seek(origin == SeekOrigin.End ? length + offset : offset, origin == SeekOrigin.End ? SeekOrigin.Begin : origin);
-
-    public override void Flush()
-    {
-    }
-
-    public override void SetLength(long value) => throw new NotSupportedException("This stream is only read.");
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException("This stream is only read.");
 }

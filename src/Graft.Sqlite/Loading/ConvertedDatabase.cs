@@ -1,4 +1,5 @@
 using System.Buffers;
+using Graft.Network;
 using Graft.Storage;
 
 namespace Graft.Sqlite;
@@ -8,7 +9,7 @@ namespace Graft.Sqlite;
 /// their tables (<see cref="IndexRepair"/>). Otherwise all nodes do that at its last entry, and apply nothing else
 /// meanwhile; and older sets of rules number rows anew, or take the indexes as they are. Its file is deleted with it.
 /// </summary>
-internal sealed class ConvertedDatabase : Stream
+internal sealed class ConvertedDatabase : PlainStream
 {
     private const int CopyBytes = 1024 * 1024;
 
@@ -21,8 +22,6 @@ internal sealed class ConvertedDatabase : Stream
     public override bool CanRead => true;
 
     public override bool CanSeek => true;
-
-    public override bool CanWrite => false;
 
     public override long Length => _file.Length;
 
@@ -102,28 +101,6 @@ internal sealed class ConvertedDatabase : Stream
         Position += count;
         return count;
     }
-
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-    // As all reads of an IDiskFile: where they're asked for.
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
-    {
-        cancellationToken.ThrowIfCancellationRequested();
-        return ValueTask.FromResult(Read(buffer.Span));
-    }
-
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void Flush()
-    {
-    }
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.IO.Compression;
+using Graft.Network;
 
 namespace Graft.Sqlite;
 
@@ -8,7 +9,7 @@ namespace Graft.Sqlite;
 /// .NET takes a file that is cut off for a whole one. At its end a whole one has the length of what is in it
 /// (https://www.rfc-editor.org/rfc/rfc1952#page-5), and only then the checksum before it has been compared.
 /// </remarks>
-internal sealed class UnpackedFile : Stream
+internal sealed class UnpackedFile : PlainStream
 {
     private readonly long _bytesMax;
     private readonly PackedBytes _packed;
@@ -26,12 +27,6 @@ internal sealed class UnpackedFile : Stream
     }
 
     public override bool CanRead => true;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => false;
-
-    public override long Length => throw new NotSupportedException();
 
     public override long Position
     {
@@ -54,8 +49,6 @@ internal sealed class UnpackedFile : Stream
         return Counted(count, buffer.Length);
     }
 
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         int count;
@@ -70,19 +63,6 @@ internal sealed class UnpackedFile : Stream
 
         return Counted(count, buffer.Length);
     }
-
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    public override void Flush()
-    {
-    }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {
@@ -113,29 +93,15 @@ internal sealed class UnpackedFile : Stream
     }
 
     /// <summary>The file as it is, with a look at its last four bytes.</summary>
-    private sealed class PackedBytes(Stream file, bool leaveOpen) : Stream
+    private sealed class PackedBytes(Stream file, bool leaveOpen) : PlainStream
     {
         private readonly byte[] _last = new byte[sizeof(uint)];
 
         public override bool CanRead => true;
 
-        public override bool CanSeek => false;
-
-        public override bool CanWrite => false;
-
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position
-        {
-            get => throw new NotSupportedException();
-            set => throw new NotSupportedException();
-        }
-
         internal uint Last => BinaryPrimitives.ReadUInt32LittleEndian(_last);
 
         public override int Read(Span<byte> buffer) => Note(buffer[..file.Read(buffer)]);
-
-        public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
         public override async ValueTask<int> ReadAsync(
             Memory<byte> buffer, CancellationToken cancellationToken = default)
@@ -143,20 +109,6 @@ internal sealed class UnpackedFile : Stream
             int count = await file.ReadAsync(buffer, cancellationToken);
             return Note(buffer.Span[..count]);
         }
-
-        public override Task<int> ReadAsync(
-            byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-            ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-        public override void Flush()
-        {
-        }
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
         protected override void Dispose(bool disposing)
         {

@@ -1,29 +1,16 @@
 using System.Text.Json;
+using Graft.Network;
 
 namespace Graft;
 
 /// <summary>Takes JSON, keeps none of it, and finds out which of some names no member of it has.</summary>
 /// <param name="names">The names. Those that are found are taken out.</param>
-internal sealed class NameSearch(HashSet<string> names) : Stream
+internal sealed class NameSearch(HashSet<string> names) : PlainStream
 {
     private JsonReaderState _state;
     private byte[] _left = [];
 
-    public override bool CanRead => false;
-
-    public override bool CanSeek => false;
-
     public override bool CanWrite => true;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
-
-    public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
@@ -44,14 +31,4 @@ internal sealed class NameSearch(HashSet<string> names) : Stream
 
         (_state, _left) = (reader.CurrentState, all[(int)reader.BytesConsumed..].ToArray());
     }
-
-    public override void Flush()
-    {
-    }
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 }

@@ -1,10 +1,11 @@
 using System.Text.Json;
+using Graft.Network;
 
 namespace Graft;
 
 /// <summary>A state that is being read, and the names of members in its beginning if it's JSON.</summary>
 /// <param name="source">The state. It isn't disposed.</param>
-internal sealed class SampledStream(Stream source) : Stream
+internal sealed class SampledStream(Stream source) : PlainStream
 {
     // Enough for the types of a state. Of a large dictionary it has some entries.
     private const int SampleBytes = 64 << 10;
@@ -12,10 +13,6 @@ internal sealed class SampledStream(Stream source) : Stream
     private readonly MemoryStream _sample = new();
 
     public override bool CanRead => true;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => false;
 
     public override long Length => source.Length;
 
@@ -49,8 +46,6 @@ internal sealed class SampledStream(Stream source) : Stream
         return names;
     }
 
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
     public override int Read(Span<byte> buffer)
     {
         int read = source.Read(buffer);
@@ -59,12 +54,6 @@ internal sealed class SampledStream(Stream source) : Stream
     }
 
     public override void Flush() => throw new NotSupportedException();
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {
