@@ -115,7 +115,7 @@ public sealed partial class SqliteDatabase
             }
             catch (TransactionConflictException) when (attempts < attemptsMax)
             {
-                await Machine.PauseAsync(Machine.Transactions.PauseAfter(attempts), cancellation);
+                await Machine.Time.PauseAsync(Machine.Transactions.PauseAfter(attempts), cancellation);
             }
         }
     }

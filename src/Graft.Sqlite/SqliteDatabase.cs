@@ -111,7 +111,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
                 return;
             }
 
-            await Machine.PauseAsync(ProposalPause, cancellation);
+            await Machine.Time.PauseAsync(ProposalPause, cancellation);
         }
     }
 
@@ -153,7 +153,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
                 _ = RepairAsync(repair, cancellation);
             }
 
-            await Machine.PauseAsync(WordPause, cancellation);
+            await Machine.Time.PauseAsync(WordPause, cancellation);
         }
     }
 
@@ -421,11 +421,11 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         int pauses = 0;
         while (Machine.IsPreparingLoad && !cancellation.IsCancellationRequested)
         {
-            await Machine.PauseAsync(ProposalPause, cancellation);
+            await Machine.Time.PauseAsync(ProposalPause, cancellation);
             pauses++;
         }
 
-        await Machine.PauseAsync(pauses * ProposalPause / 2, cancellation);
+        await Machine.Time.PauseAsync(pauses * ProposalPause / 2, cancellation);
     }
 
     private static void ThrowIfUnreadable(Stream source)

@@ -141,19 +141,6 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// <summary>The clock.</summary>
     internal TimeProvider Time => _time;
 
-    /// <summary>Waits as long as is decent between two proposals.</summary>
-    internal async Task PauseAsync(TimeSpan time, CancellationToken cancellation)
-    {
-        try
-        {
-            await Task.Delay(time, _time, cancellation);
-        }
-        catch (OperationCanceledException)
-        {
-            // Whoever waits looks at the token.
-        }
-    }
-
     /// <summary>The command that proposes what this node computes with: the first in a new database, and harmless later.</summary>
     internal ReadOnlyMemory<byte> Proposal => SqlCommandCodec.Encode(_agreement.Engines.Own.Fingerprint);
 

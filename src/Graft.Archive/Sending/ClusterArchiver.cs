@@ -162,20 +162,8 @@ internal sealed class ClusterArchiver : IAsyncDisposable
 
             if (pause > TimeSpan.Zero)
             {
-                await WaitAsync(pause);
+                await _time.PauseAsync(pause, _ending.Token);
             }
-        }
-    }
-
-    private async Task WaitAsync(TimeSpan pause)
-    {
-        try
-        {
-            await Task.Delay(pause, _time, _ending.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            // The loop looks at the token.
         }
     }
 

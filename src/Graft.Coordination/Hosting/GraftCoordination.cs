@@ -177,7 +177,7 @@ public sealed class GraftCoordination : IAsyncDisposable
                 // The cluster has no leader yet.
             }
 
-            await RetryAsync();
+            await Time.PauseAsync(RetryPause, _ended.Token);
         }
     }
 
@@ -193,18 +193,6 @@ public sealed class GraftCoordination : IAsyncDisposable
 #pragma warning restore CA1031
         {
             return false;
-        }
-    }
-
-    private async Task RetryAsync()
-    {
-        try
-        {
-            await Task.Delay(RetryPause, Time, _ended.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            // The loop ends by it.
         }
     }
 }

@@ -108,11 +108,11 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
 
             // Who has worked for longer than the longest pause isn't stuck at its beginning.
             pause = coordination.Time.GetElapsedTime(began) > PauseMax ? PauseMin : pause;
-            await WaitAsync(pause, ended.Token);
+            await coordination.Time.PauseAsync(pause, ended.Token);
             pause = pause * 2 < PauseMax ? pause * 2 : PauseMax;
         }
 
-        await WaitAsync(Timeout.InfiniteTimeSpan, ended.Token);
+        await coordination.Time.PauseAsync(Timeout.InfiniteTimeSpan, ended.Token);
         _stop.Token.ThrowIfCancellationRequested();
     }
 
@@ -151,18 +151,6 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
         {
             Log.Failed(logger, _name, failure);
             return false;
-        }
-    }
-
-    private async Task WaitAsync(TimeSpan pause, CancellationToken ended)
-    {
-        try
-        {
-            await Task.Delay(pause, coordination.Time, ended);
-        }
-        catch (OperationCanceledException)
-        {
-            // Whoever waited looks at the token.
         }
     }
 

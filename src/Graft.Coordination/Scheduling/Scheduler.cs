@@ -55,7 +55,7 @@ internal sealed partial class Scheduler(
             _running[job.Name] = RunAsync(new Turn(job, term.Fence, group), before, ended);
         }
 
-        await PauseAsync(RemovalPatience, ended);
+        await coordination.Time.PauseAsync(RemovalPatience, ended);
         await ForgetRemovedAsync(term.Fence, group, ended);
         await Task.Delay(Timeout.InfiniteTimeSpan, coordination.Time, ended);
     }
@@ -91,14 +91,14 @@ internal sealed partial class Scheduler(
 #pragma warning restore CA1031
             {
                 Log.Broken(logger, turn.Job.Name, failure);
-                await PauseAsync(LookInterval, ended);
+                await coordination.Time.PauseAsync(LookInterval, ended);
             }
         }
     }
 
     private async Task TellOfWaitingAsync(ScheduledJob job, Task before, CancellationToken ended)
     {
-        await PauseAsync(EndPatience, ended);
+        await coordination.Time.PauseAsync(EndPatience, ended);
         if (!before.IsCompleted)
         {
             Log.Waiting(logger, job.Name);
@@ -135,18 +135,6 @@ internal sealed partial class Scheduler(
             }
 
             await WriteAsync(group, removed with { Step = ScheduleStep.Defined, Text = JobTimes.None }, ended);
-        }
-    }
-
-    private async Task PauseAsync(TimeSpan pause, CancellationToken ended)
-    {
-        try
-        {
-            await Task.Delay(pause, coordination.Time, ended);
-        }
-        catch (OperationCanceledException)
-        {
-            // Whoever waited looks at the token.
         }
     }
 

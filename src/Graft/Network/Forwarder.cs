@@ -51,7 +51,7 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
                 CancellationToken reign = group.Reign;
                 if (group.View.Leader is not { } leader)
                 {
-                    await PauseAsync(Pause, reign);
+                    await clock.Time.PauseAsync(Pause, reign);
                     continue;
                 }
 
@@ -69,7 +69,7 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
                         () => OpenSessionAsync(group, leader, write.Deadline, reign), WaitTime.Clamp(write.Deadline - clock.Now), clock.Time, CancellationToken.None);
                     if (!session.TryNumber(write.Options, out WriteOptions numbered))
                     {
-                        await PauseAsync(Pause, reign);
+                        await clock.Time.PauseAsync(Pause, reign);
                         continue;
                     }
 
@@ -187,6 +187,7 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
         throw fate.GiveUp(group.Id, default);
     }
 
+    // It ends early if another leader is heard of: that is what most of them wait for.
     private async Task PauseAsync(
         GroupActor group, WriteAttempt attempt, Instant deadline, CancellationToken reign,
         CancellationToken cancellation)
@@ -195,20 +196,8 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
         TimeSpan pause = attempt.RetryAfter > Pause ? attempt.RetryAfter : Pause;
         TimeSpan left = deadline - clock.Now;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(reign, cancellation);
-        await PauseAsync(WaitTime.Clamp(pause < left ? pause : left), either.Token);
+        await clock.Time.PauseAsync(WaitTime.Clamp(pause < left ? pause : left), either.Token);
         cancellation.ThrowIfCancellationRequested();
-    }
-
-    // It ends early if another leader is heard of: that is what most of them wait for.
-    private async Task PauseAsync(TimeSpan pause, CancellationToken reign)
-    {
-        try
-        {
-            await Task.Delay(pause, clock.Time, reign);
-        }
-        catch (OperationCanceledException)
-        {
-        }
     }
 
     // A group at rest waits for no beat of its leader. If that has ended there and its node lives, whoever it led would rest for ever.

@@ -61,7 +61,7 @@ internal sealed class LeaseWatch(GraftGroup group, TimeProvider time)
             }
             catch (Exception failure) when (failure is GraftException or OperationCanceledException)
             {
-                await PauseAsync(ended);
+                await time.PauseAsync(RetryPause, ended);
             }
         }
     }
@@ -89,18 +89,6 @@ internal sealed class LeaseWatch(GraftGroup group, TimeProvider time)
                 };
                 await group.WriteAsync(expire.Encode(), new WriteOptions { IsLocalOnly = true }, ended);
             }
-        }
-    }
-
-    private async Task PauseAsync(CancellationToken ended)
-    {
-        try
-        {
-            await Task.Delay(RetryPause, time, ended);
-        }
-        catch (OperationCanceledException)
-        {
-            // RunAsync looks at the token.
         }
     }
 }
