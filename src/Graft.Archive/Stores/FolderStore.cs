@@ -153,17 +153,7 @@ internal sealed class FolderStore : IArchiveStore
         }
 
         // The same bytes are written again as well: the flush of the first attempt may be what had failed.
-        if (disk.FileExists(part))
-        {
-            disk.Delete(part);
-        }
-
-        using (IDiskFile file = disk.Open(part, DiskAccess.Create))
-        {
-            file.Write(content, 0);
-            file.Flush();
-        }
-
+        disk.WriteAnew(part, content);
         string directory = DirectoryOf(name);
         disk.CreateDirectory(directory);
         disk.Rename(part, name);

@@ -59,10 +59,7 @@ internal sealed class PageFiles(IDisk disk)
 
     internal void DeleteParts()
     {
-        if (disk.FileExists(PartsName))
-        {
-            disk.Delete(PartsName);
-        }
+        disk.DeleteIfThere(PartsName);
     }
 
     internal void FlushNames() => disk.FlushDirectory(string.Empty);

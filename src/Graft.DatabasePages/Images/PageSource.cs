@@ -44,10 +44,7 @@ internal sealed class PageSource(PageImage image, Func<PageDatabase, string?> lo
     {
         foreach (string file in Beside.Select(end => name + end).Prepend(name))
         {
-            if (disk.FileExists(file))
-            {
-                disk.Delete(file);
-            }
+            disk.DeleteIfThere(file);
         }
 
         if (Databases.FirstOrDefault(known => known.Name == database) is not { } found)

@@ -95,39 +95,13 @@ internal sealed class FirstStart(IDisk disk)
         node.Found &= node.Join.Count == 0;
     }
 
-    private string Read()
-    {
-        if (!disk.FileExists(File))
-        {
-            return "";
-        }
-
-        using IDiskFile file = disk.Open(File, DiskAccess.Read);
-        byte[] text = new byte[Math.Min(file.Length, BytesMax)];
-        int read = 0;
-        while (read < text.Length && file.Read(text.AsSpan(read), read) is > 0 and int more)
-        {
-            read += more;
-        }
-
-        return Encoding.UTF8.GetString(text, 0, read);
-    }
+    private string Read() => Encoding.UTF8.GetString(disk.ReadIfThere(File, BytesMax));
 
     private void Write(string text)
     {
         const string New = $"{File}.new";
         disk.CreateDirectory("");
-        if (disk.FileExists(New))
-        {
-            disk.Delete(New);
-        }
-
-        using (IDiskFile file = disk.Open(New, DiskAccess.Create))
-        {
-            file.Write(Encoding.UTF8.GetBytes(text), 0);
-            file.Flush();
-        }
-
+        disk.WriteAnew(New, Encoding.UTF8.GetBytes(text));
         disk.Rename(New, File);
         disk.FlushDirectory("");
     }

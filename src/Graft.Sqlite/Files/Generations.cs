@@ -187,10 +187,7 @@ internal sealed class Generations
         foreach (string end in Beside)
         {
             string name = Path.GetFileName(database) + end;
-            if (_disk.FileExists(name))
-            {
-                _disk.Delete(name);
-            }
+            _disk.DeleteIfThere(name);
         }
     }
 

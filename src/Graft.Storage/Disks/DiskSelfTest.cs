@@ -50,11 +50,7 @@ public static class DiskSelfTest
     {
         byte[] text = Encoding.UTF8.GetBytes("Graft writes this file to see whether the directory can be trusted, and deletes it.\n");
         disk.CreateDirectory("");
-        if (disk.FileExists(FileName))
-        {
-            disk.Delete(FileName);
-        }
-
+        disk.DeleteIfThere(FileName);
         using (IDiskFile file = disk.Open(FileName, DiskAccess.Create))
         {
             file.Write([text.AsMemory(0, 10), text.AsMemory(10)], 0);

@@ -193,11 +193,7 @@ internal sealed class DirectoryIdentity
     private void Found()
     {
         (Incarnation, Salt) = (1, _options.Salt);
-        if (_disk.FileExists(NewPath))
-        {
-            _disk.Delete(NewPath);
-        }
-
+        _disk.DeleteIfThere(NewPath);
         using (IDiskFile file = _disk.Open(NewPath, DiskAccess.Create))
         {
             file.SetLength(2 * SlotSize);

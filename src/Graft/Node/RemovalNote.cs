@@ -28,17 +28,7 @@ internal static class RemovalNote
     /// <exception cref="DiskException">The old note may stand, or the new one.</exception>
     internal static void Write(IDisk disk, NodeIdentity identity, IReadOnlyDictionary<GroupId, RemovedCall> removals)
     {
-        if (disk.FileExists(NewPath))
-        {
-            disk.Delete(NewPath);
-        }
-
-        using (IDiskFile file = disk.Open(NewPath, DiskAccess.Create))
-        {
-            file.Write(Encode(identity, removals), 0);
-            file.Flush();
-        }
-
+        disk.WriteAnew(NewPath, Encode(identity, removals));
         disk.Rename(NewPath, Path);
         disk.FlushDirectory("");
     }
@@ -48,20 +38,7 @@ internal static class RemovalNote
     {
         try
         {
-            if (!disk.FileExists(Path))
-            {
-                return [];
-            }
-
-            using IDiskFile file = disk.Open(Path, DiskAccess.Read);
-            byte[] note = new byte[Math.Min(file.Length, BytesMax)];
-            int read = 0;
-            while (read < note.Length && file.Read(note.AsSpan(read), read) is > 0 and int more)
-            {
-                read += more;
-            }
-
-            return Decode(note.AsSpan(0, read), identity);
+            return Decode(disk.ReadIfThere(Path, BytesMax), identity);
         }
         catch (DiskException)
         {
