@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Unicode;
+using Graft.Sqlite;
 
 namespace Graft.Server;
 
@@ -64,15 +65,10 @@ internal sealed class SqlTextCheck
     // The last character of a part may go on in the next one.
     private int Add(ReadOnlySpan<byte> part, bool isLast)
     {
-        ReadOnlySpan<byte> whole = isLast ? part : part[..WholeCharacters(part)];
+        ReadOnlySpan<byte> whole = isLast ? part : part[..TextEncoding.WithoutHalfLetter(part)];
         if (!Utf8.IsValid(whole))
         {
-            int at = 0;
-            while (Rune.DecodeFromUtf8(whole[at..], out _, out int length) == System.Buffers.OperationStatus.Done)
-            {
-                at += length;
-            }
-
+            int at = TextEncoding.WholeLetters(whole);
             throw new RequestRefusedException(
                 $"the text isn't UTF-8: line {_line + whole[..at].Count((byte)'\n')} has the byte 0x{whole[at]:X2}. Say what it is, for example Content-Type: text/plain; charset=windows-1252,"
                 + " or convert it: iconv -f WINDOWS-1252 -t UTF-8 dump.sql > utf8.sql");
@@ -91,21 +87,6 @@ internal sealed class SqlTextCheck
 
         _checked += whole.Length;
         return whole.Length;
-    }
-
-    private static int WholeCharacters(ReadOnlySpan<byte> part)
-    {
-        for (int back = 1; back <= Math.Min(3, part.Length); back++)
-        {
-            byte one = part[^back];
-            if (one >= 0xC0)
-            {
-                int length = one >= 0xF0 ? 4 : one >= 0xE0 ? 3 : 2;
-                return length > back ? part.Length - back : part.Length;
-            }
-        }
-
-        return part.Length;
     }
 
     private static RequestRefusedException ZeroIn(int line) =>

@@ -18,13 +18,7 @@ internal static class RawText
     internal static string Of(SqliteStatement row, int column) => Encoding.Latin1.GetString(row.Bytes(column));
 
     /// <summary>A name without regard to case, as SQLite compares names: only the letters of ASCII have two cases.</summary>
-    internal static string Key(string raw) => string.Create(raw.Length, raw, static (key, name) =>
-    {
-        for (int at = 0; at < key.Length; at++)
-        {
-            key[at] = char.IsAsciiLetterUpper(name[at]) ? (char)(name[at] | 0x20) : name[at];
-        }
-    });
+    internal static string Key(string raw) => NameText.Fold(raw);
 
     /// <exception cref="SqliteException">SQLite refused it.</exception>
     internal static SqliteStatement Prepare(SqliteConnection connection, string raw)

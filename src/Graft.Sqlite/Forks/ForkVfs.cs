@@ -26,7 +26,7 @@ internal sealed unsafe class ForkVfs : IVfs
         Table->Open = &OpenFile;
         Table->Delete = &DeleteFile;
         Table->Access = &AccessFile;
-        Table->FullPathname = &FullPathname;
+        Table->FullPathname = &DiskVfs.FullPathname;
         Table->Randomness = &Randomness;
         Table->Sleep = &Sleep;
         Table->CurrentTime = &CurrentTime;
@@ -90,20 +90,6 @@ internal sealed unsafe class ForkVfs : IVfs
     private static int AccessFile(VfsTable* table, byte* path, int flags, int* result)
     {
         *result = SqliteLibrary.Span(path).EndsWith("-wal"u8) ? 1 : 0;
-        return ResultCode.Ok;
-    }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int FullPathname(VfsTable* table, byte* path, int capacity, byte* result)
-    {
-        ReadOnlySpan<byte> whole = SqliteLibrary.Span(path);
-        if (whole.Length >= capacity)
-        {
-            return ResultCode.CannotOpen;
-        }
-
-        whole.CopyTo(new Span<byte>(result, capacity));
-        result[whole.Length] = 0;
         return ResultCode.Ok;
     }
 

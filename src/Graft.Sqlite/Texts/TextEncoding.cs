@@ -122,7 +122,8 @@ public sealed record TextEncoding(Encoding Encoding, string Name)
         }
     }
 
-    private static int WholeLetters(ReadOnlySpan<byte> block)
+    /// <summary>How many bytes are UTF-8, from the beginning.</summary>
+    internal static int WholeLetters(ReadOnlySpan<byte> block)
     {
         int at = 0;
         while (Rune.DecodeFromUtf8(block[at..], out _, out int length) == OperationStatus.Done)
@@ -134,16 +135,11 @@ public sealed record TextEncoding(Encoding Encoding, string Name)
     }
 
     // A letter has four bytes at most, and the first of them says how many.
-    private static int WithoutHalfLetter(ReadOnlySpan<byte> block)
+    internal static int WithoutHalfLetter(ReadOnlySpan<byte> block)
     {
         for (int back = 1; back <= Math.Min(3, block.Length); back++)
         {
             byte each = block[^back];
-            if (each < 0x80)
-            {
-                break;
-            }
-
             if (each >= 0xC0)
             {
                 int length = each >= 0xF0 ? 4 : each >= 0xE0 ? 3 : 2;

@@ -194,7 +194,7 @@ internal sealed unsafe class DiskVfs : IVfs
     }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int FullPathname(VfsTable* table, byte* path, int capacity, byte* result)
+    internal static int FullPathname(VfsTable* table, byte* path, int capacity, byte* result)
     {
         ReadOnlySpan<byte> whole = MemoryMarshal.CreateReadOnlySpanFromNullTerminated(path);
         if (whole.Length >= capacity)
