@@ -5,52 +5,27 @@ namespace Graft.Server;
 /// <content>What a server writes into the log.</content>
 public sealed partial class GraftServer
 {
-    private void Tell(string what)
-    {
-        if (_options.LoggerFactory?.CreateLogger("Graft") is { } logger)
-        {
-            Log.Secrets(logger, what);
-        }
-    }
+    private void Tell(string what) => Write(Log.Secrets, what);
 
-    private void Certificate(string what)
-    {
-        if (_options.LoggerFactory?.CreateLogger("Graft") is { } logger)
-        {
-            Log.Ends(logger, what);
-        }
-    }
+    private void Certificate(string what) => Write(Log.Ends, what);
 
-    private void Collector(string what)
-    {
-        if (_options.LoggerFactory?.CreateLogger("Graft") is { } logger)
-        {
-            Log.Collects(logger, what);
-        }
-    }
+    private void Collector(string what) => Write(Log.Collects, what);
 
     private void Archives(string what)
     {
         _timeline.Add("trouble", what);
-        if (_options.LoggerFactory?.CreateLogger("Graft") is { } logger)
-        {
-            Log.Archives(logger, what);
-        }
+        Write(Log.Archives, what);
     }
 
-    private void Wait(string what)
+    private void Wait(string what) => Write(Log.Waits, what);
+
+    private void Warn(string what) => Write(Log.Guesses, what);
+
+    private void Write(Action<ILogger, string> message, string what)
     {
         if (_options.LoggerFactory?.CreateLogger("Graft") is { } logger)
         {
-            Log.Waits(logger, what);
-        }
-    }
-
-    private void Warn(string what)
-    {
-        if (_options.LoggerFactory?.CreateLogger("Graft") is { } logger)
-        {
-            Log.Guesses(logger, what);
+            message(logger, what);
         }
     }
 
