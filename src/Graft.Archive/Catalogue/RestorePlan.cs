@@ -12,9 +12,6 @@ internal sealed record RestorePlan(ArchivedBase? Base, IReadOnlyList<PlannedPiec
 {
     /// <summary>The last entry that is read.</summary>
     internal LogIndex Last => Log.Count > 0 ? Log[^1].Last : Base?.Last ?? default;
-
-    /// <summary>How much has to be downloaded.</summary>
-    internal long Bytes => (Base?.Bytes ?? 0) + Log.Sum(static each => each.Piece.Bytes);
 }
 
 /// <summary>What a restore takes from one object.</summary>

@@ -253,7 +253,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
             {
                 // It says which one the nodes had, and then what a node needs.
                 string needed = other.Message.Split(". ")[0];
-                throw new OtherLibraryException(needed, halted.Index, _snapshot, halted);
+                throw new OtherLibraryException(needed, _snapshot, halted);
             }
 
             Read = page[^1];

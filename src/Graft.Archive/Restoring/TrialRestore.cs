@@ -51,7 +51,4 @@ internal static class TrialRestore
 
 /// <summary>A replay has come to another state than the nodes had.</summary>
 internal sealed class OtherStateException(StateReport report)
-    : Exception($"The state after entry {report.Entry.Value} is another one than {report.Nodes} nodes had.")
-{
-    internal StateReport Report => report;
-}
+    : Exception($"The state after entry {report.Entry.Value} is another one than {report.Nodes} nodes had.");

@@ -4,7 +4,7 @@ namespace Graft.Archive;
 
 /// <summary>How far the log of a group has come into the archive, as its leader knows. Any thread.</summary>
 /// <remarks>
-/// Entries are sent in tails first, and later again in sealed pieces. Of those up to <see cref="Sealed"/> all is done.
+/// Entries are sent in tails first, and later again in sealed pieces. Of those that are sealed all is done.
 /// </remarks>
 internal sealed class GroupProgress
 {
@@ -33,18 +33,6 @@ internal sealed class GroupProgress
     /// </param>
     internal GroupProgress(LogIndex through, EntryMark mark, bool isUrgent) =>
         (_floor, _sealed, _sent, _sealedMark, _sentMark, _isUrgent) = (through, through, through, mark, mark, isUrgent);
-
-    /// <summary>Up to here nothing is left to do.</summary>
-    internal LogIndex Sealed
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _sealed;
-            }
-        }
-    }
 
     /// <summary>What is sent next, and the entry before it.</summary>
     internal (LogIndex First, EntryMark Before) Unsent

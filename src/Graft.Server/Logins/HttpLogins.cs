@@ -114,9 +114,6 @@ internal sealed class HttpLogins(LoginDesk desk, PageLogins? pages = null)
         return login.Kind == LoginKind.Token ? IdentifyToken(login, secret, current, place) : await IdentifyUserAsync(context, login, secret, current, place);
     }
 
-    /// <summary>Whether somebody who has been let in would be now: for what lasts long.</summary>
-    internal bool IsCurrent(Caller caller) => Renew(caller) is not null;
-
     /// <summary>Somebody who has been let in, with the rights of now; null if it wouldn't be let in any more.</summary>
     internal Caller? Renew(Caller caller) =>
         caller is { Login: { } login, ProvedBy: { } provedBy } ? desk.CallerOf(login, provedBy)

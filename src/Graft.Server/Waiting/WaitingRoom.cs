@@ -48,18 +48,6 @@ internal sealed class WaitingRoom(INetwork network, INodeGuard guard, TimeProvid
         init => _isToFound = _isFounding = value;
     }
 
-    /// <summary>What it waits for, in a sentence.</summary>
-    internal string Reason
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _reason;
-            }
-        }
-    }
-
     ClusterId IHelloPolicy.Cluster => default;
 
     Credential? IHelloPolicy.Credential => guard.Credential;

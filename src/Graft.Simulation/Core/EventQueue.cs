@@ -19,8 +19,6 @@ internal sealed class EventQueue(SeededRandom ties)
 
     internal int Count { get; private set; }
 
-    internal long NextAt => Count == 0 ? long.MaxValue : _heap[0].At;
-
     internal void Add(long at, EventKind kind, int node, int life, ulong argument)
     {
         ulong tie = ties.NextUInt64() >> CountBits;

@@ -64,7 +64,6 @@ internal sealed unsafe class SqliteLibrary
         CreateCollationV2;
 
     internal readonly delegate* unmanaged[Cdecl]<nint, nint> UserData;
-    internal readonly delegate* unmanaged[Cdecl]<nint, nint> ContextDatabase;
     internal readonly delegate* unmanaged[Cdecl]<nint, long, void> ResultInt64;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*, int, nint, void> ResultBlob;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*, int, nint, void> ResultText;
@@ -90,8 +89,6 @@ internal sealed unsafe class SqliteLibrary
         delegate* unmanaged[Cdecl]<nint, void>, delegate* unmanaged[Cdecl]<nint, int, nint*, void>, nint, int> CreateWindowFunction;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*, nint, nint, nint, int> CreateModule;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*, int> DeclareVirtualTable;
-    internal readonly delegate* unmanaged[Cdecl]<nint, byte*, int, int*, int*, int> WalCheckpointV2;
-    internal readonly delegate* unmanaged[Cdecl]<nint, int, int> WalAutocheckpoint;
     internal readonly delegate* unmanaged[Cdecl]<nint, delegate* unmanaged[Cdecl]<nint, nint, byte*, int, int>, nint, nint> WalHook;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*, nint, byte*, nint> BackupInit;
     internal readonly delegate* unmanaged[Cdecl]<nint, int, int> BackupStep;
@@ -167,7 +164,6 @@ internal sealed unsafe class SqliteLibrary
                 "sqlite3_create_collation_v2");
         CreateFunctionV2 = (delegate* unmanaged[Cdecl]<nint, byte*, int, int, nint, delegate* unmanaged[Cdecl]<nint, int, nint*, void>, nint, nint, nint, int>)Export("sqlite3_create_function_v2");
         UserData = (delegate* unmanaged[Cdecl]<nint, nint>)Export("sqlite3_user_data");
-        ContextDatabase = (delegate* unmanaged[Cdecl]<nint, nint>)Export("sqlite3_context_db_handle");
         ResultInt64 = (delegate* unmanaged[Cdecl]<nint, long, void>)Export("sqlite3_result_int64");
         ResultBlob = (delegate* unmanaged[Cdecl]<nint, byte*, int, nint, void>)Export("sqlite3_result_blob");
         ResultText = (delegate* unmanaged[Cdecl]<nint, byte*, int, nint, void>)Export("sqlite3_result_text");
@@ -193,8 +189,6 @@ internal sealed unsafe class SqliteLibrary
         ValueInt64 = (delegate* unmanaged[Cdecl]<nint, long>)Export("sqlite3_value_int64");
         CreateModule = (delegate* unmanaged[Cdecl]<nint, byte*, nint, nint, nint, int>)Export("sqlite3_create_module_v2");
         DeclareVirtualTable = (delegate* unmanaged[Cdecl]<nint, byte*, int>)Export("sqlite3_declare_vtab");
-        WalCheckpointV2 = (delegate* unmanaged[Cdecl]<nint, byte*, int, int*, int*, int>)Export("sqlite3_wal_checkpoint_v2");
-        WalAutocheckpoint = (delegate* unmanaged[Cdecl]<nint, int, int>)Export("sqlite3_wal_autocheckpoint");
         WalHook = (delegate* unmanaged[Cdecl]<nint, delegate* unmanaged[Cdecl]<nint, nint, byte*, int, int>, nint, nint>)Export("sqlite3_wal_hook");
         BackupInit = (delegate* unmanaged[Cdecl]<nint, byte*, nint, byte*, nint>)Export("sqlite3_backup_init");
         BackupStep = (delegate* unmanaged[Cdecl]<nint, int, int>)Export("sqlite3_backup_step");

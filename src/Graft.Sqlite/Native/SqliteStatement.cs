@@ -8,8 +8,6 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     private readonly SqliteLibrary _library = connection.Library;
     private nint _handle = handle;
 
-    internal SqliteConnection Connection => connection;
-
     /// <summary>How many columns a row has; zero if it gives none.</summary>
     internal int ColumnCount => _library.ColumnCount(_handle);
 

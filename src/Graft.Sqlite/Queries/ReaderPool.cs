@@ -37,18 +37,6 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
     private bool _retired;
     private ReaderPool? _next;
 
-    /// <summary>How many are under way.</summary>
-    internal int Busy
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _busy.Count;
-            }
-        }
-    }
-
     private bool MayAdmit => !_isHeld && !_isClosed && !_retired;
 
     private bool HasAllStreams_NeedsLock => _busy.Count(static reader => reader.IsStream) >= _streamsMax;

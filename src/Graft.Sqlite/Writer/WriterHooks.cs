@@ -160,8 +160,6 @@ internal sealed unsafe class WriterHooks : IDisposable
     /// <summary>Counts no steps any more: what SQLite runs to read the schema isn't the statement's.</summary>
     internal void EndSteps() => _connection.Library.ProgressHandler(_connection.Handle, 0, null, 0);
 
-    internal void WalIsNew() => WalPages = 0;
-
     private static WriterHooks Of(nint argument) => (WriterHooks)GCHandle.FromIntPtr(argument).Target!;
 
     private void Register(ReadOnlySpan<byte> name, int arguments, delegate* unmanaged[Cdecl]<nint, int, nint*, void> function)

@@ -42,8 +42,6 @@ public sealed class EntryBuffer
 
     internal int WindowLength { get; set; }
 
-    internal int Used => _used;
-
     internal void Clear()
     {
         ClearEntries();

@@ -9,9 +9,6 @@ internal sealed class LogWalk(IDisk disk, string directory, ulong salt)
     private readonly SegmentImage _image = new(salt);
     private (ulong Segment, ulong Sequence, uint Check)? _before;
 
-    /// <summary>How many of the bytes of the last segment the disk could not read.</summary>
-    internal int Unreadable => _image.Unreadable;
-
     /// <summary>The records of a segment, and the stretches between that can't be read. Zeros to its end are none.</summary>
     internal IEnumerable<LogRecord> Records(ulong number)
     {
