@@ -48,6 +48,8 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
     // What a long text is told by: clients count results by texts.
     private static readonly SqlStatement[] Loaded = [new("a long text")];
 
+    // Users and addresses take turns here. The leader, which has turns too (LongWrites), can't tell them apart: it sees
+    // all HTTP requests of a node as one caller.
     private readonly FairTurns<(string User, string Address)> _longWrites = new(1);
 
     internal async Task ExecuteAsync(Exchange exchange)
