@@ -94,9 +94,6 @@ internal sealed class SimDiskTimes
 
     /// <summary>When all writes that are scheduled are done, on a disk that keeps their order.</summary>
     internal long FreeAt { get; set; }
-
-    /// <summary>The last persist order whose completion is scheduled.</summary>
-    internal ulong Ordered { get; set; }
 }
 
 /// <summary>A transfer of leadership that was begun at a machine, or to it.</summary>

@@ -7,8 +7,6 @@ internal sealed class Slab
     private readonly Stack<int> _free = new();
     private int _used;
 
-    internal int Held => _used - _free.Count;
-
     internal ulong Put(in Envelope envelope)
     {
         if (!_free.TryPop(out int slot))
@@ -23,8 +21,6 @@ internal sealed class Slab
         _envelopes[slot] = envelope;
         return (ulong)slot;
     }
-
-    internal ref readonly Envelope Peek(ulong slot) => ref _envelopes[(int)slot];
 
     internal Envelope Take(ulong slot)
     {

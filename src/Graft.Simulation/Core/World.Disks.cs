@@ -23,7 +23,6 @@ public sealed partial class World
 
     private void ScheduleWrite(SimNode node, in PersistOrder order)
     {
-        node.DiskTimes.Ordered = order.Sequence;
         long latencyMax = _options.DiskLatency.Ticks;
         long most = Math.Max(2, _act.HasFaults ? latencyMax : Math.Min(latencyMax, _t / 50));
         long latency = _act.IsEven ? most : 1 + (long)_random.Disks.NextBelow((ulong)most);

@@ -378,7 +378,6 @@ public sealed partial class World
         node.Invariants = new StepInvariants(host.Core);
         node.Timer.At = long.MaxValue;
         node.Timer.For = Instant.Never;
-        node.DiskTimes.Ordered = 0;
         node.DiskTimes.FreeAt = _time;
         node.Timer.IsTurnDue = false;
         node.IsStopped = false;

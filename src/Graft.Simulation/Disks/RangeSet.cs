@@ -5,8 +5,6 @@ internal sealed class RangeSet
 {
     private readonly List<(long Start, long End)> _ranges = [];
 
-    internal bool IsEmpty => _ranges.Count == 0;
-
     internal long Total
     {
         get
