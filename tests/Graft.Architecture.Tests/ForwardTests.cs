@@ -1,0 +1,40 @@
+using System.Reflection.Metadata;
+using System.Reflection.PortableExecutable;
+
+namespace Graft.Architecture.Tests;
+
+/// <summary>
+/// A program that was compiled against an earlier release looks for a type in the assembly that had it then.
+/// </summary>
+public sealed class ForwardTests
+{
+    [Theory]
+    [InlineData("Graft.Sqlite", "Graft.Sql")]
+    [InlineData("Graft.Data", "Graft.Data.Core")]
+    public void A_released_type_that_has_moved_is_forwarded(string before, string now)
+    {
+        // Lines of members have a type behind an arrow.
+        string[] released =
+        [
+            .. File.ReadLines(Path.Combine(House.Root, "src", now, "PublicAPI.Shipped.txt"))
+                .Where(static line => line.StartsWith("Graft.", StringComparison.Ordinal))
+                .Where(static line => !line.Contains(" -> ", StringComparison.Ordinal)),
+        ];
+        using PEReader assembly = House.OpenAssembly(before);
+        MetadataReader metadata = assembly.GetMetadataReader();
+
+        IEnumerable<string> forwarded = metadata.ExportedTypes.Select(type => NameOf(metadata, type));
+
+        Assert.NotEmpty(released);
+        House.AssertNone(released.Except(forwarded, StringComparer.Ordinal));
+    }
+
+    private static string NameOf(MetadataReader metadata, ExportedTypeHandle handle)
+    {
+        ExportedType type = metadata.GetExportedType(handle);
+        string outer = type.Implementation.Kind == HandleKind.ExportedType
+            ? NameOf(metadata, (ExportedTypeHandle)type.Implementation)
+            : metadata.GetString(type.Namespace);
+        return $"{outer}.{metadata.GetString(type.Name)}";
+    }
+}
