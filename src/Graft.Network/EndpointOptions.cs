@@ -87,6 +87,12 @@ public sealed record EndpointOptions
     /// <summary>What all snapshots together may send, bytes per second; 64 MiB by default. A chunk of each has to pass in half of <see cref="SnapshotPatience"/>.</summary>
     public long SnapshotBytesPerSecond { get; init; } = 64L << 20;
 
+    /// <summary>
+    /// Says how often the node has written to its log. While that number stays the same, snapshots may go faster than
+    /// <see cref="SnapshotBytesPerSecond"/>. Null if they never may.
+    /// </summary>
+    internal Func<long>? CountWrites { get; init; }
+
     /// <summary>The bytes of one chunk, at most <see cref="WireLimits.ChunkBytesMax"/>; 256 KiB by default.</summary>
     public int SnapshotChunkBytes { get; init; } = 256 << 10;
 

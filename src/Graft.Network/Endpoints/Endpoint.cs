@@ -42,7 +42,7 @@ public sealed class Endpoint : IAsyncDisposable
         Calls = new ByteBudget(options.CallsMax, options.CallBytesMax);
         Shares = new CallShares(options.CallsMax, options.CallBytesMax);
         NodeCalls = new ByteBudget(options.CallsMax, options.CallBytesMax);
-        Snapshots = new SnapshotLimits(options.SnapshotsMax, options.SnapshotBytesPerSecond, time);
+        Snapshots = new SnapshotLimits(options.SnapshotsMax, options.SnapshotBytesPerSecond, time, options.CountWrites);
         _accepted = new AcceptedConnections(this);
         _acceptor = new Acceptor(this, _accepted);
         _callLines = new CallLines(this);

@@ -1,11 +1,22 @@
 namespace Graft.Network;
 
 /// <summary>How many snapshots are sent at a time, and how fast all of them together.</summary>
-internal sealed class SnapshotLimits(int snapshotsMax, long bytesPerSecond, TimeProvider time)
+/// <remarks>
+/// The limit leaves the line and the disk to writes. While the node has none, snapshots go faster, if it says so
+/// (<see cref="EndpointOptions.CountWrites"/>).
+/// </remarks>
+internal sealed class SnapshotLimits(int snapshotsMax, long bytesPerSecond, TimeProvider time, Func<long>? countWrites)
 {
+    private const int QuietFactor = 16;
+
+    // Longer than a client needs from an answer to its next write.
+    private static readonly TimeSpan QuietAfter = TimeSpan.FromMilliseconds(100);
+
     private readonly Lock _gate = new();
     private readonly long _began = time.GetTimestamp();
     private int _sending;
+    private long _writes;
+    private TimeSpan _quietFrom;
 
     // When what was sent so far would have been sent at exactly the allowed rate.
     private TimeSpan _paidUntil;
@@ -36,8 +47,23 @@ internal sealed class SnapshotLimits(int snapshotsMax, long bytesPerSecond, Time
         {
             TimeSpan now = time.GetElapsedTime(_began);
             TimeSpan from = _paidUntil > now ? _paidUntil : now;
-            _paidUntil = from + TimeSpan.FromSeconds((double)bytes / bytesPerSecond);
+            _paidUntil = from + TimeSpan.FromSeconds((double)bytes / bytesPerSecond / (IsQuiet(now) ? QuietFactor : 1));
             return from - now;
         }
+    }
+
+    private bool IsQuiet(TimeSpan now)
+    {
+        if (countWrites?.Invoke() is not { } writes)
+        {
+            return false;
+        }
+
+        if (writes != _writes)
+        {
+            (_writes, _quietFrom) = (writes, now + QuietAfter);
+        }
+
+        return now >= _quietFrom;
     }
 }

@@ -268,6 +268,7 @@ public sealed class GraftNode : IAsyncDisposable
                 ClientConnectionsMax = options.ClientConnectionsMax,
                 ReceivedBytesMax = options.ReceivedBytesMax,
                 ElectionTimeout = options.ElectionTimeout,
+                CountWrites = () => runtime.LogFlushes,
 
                 // A ping is the beat of all groups that rest. One may be late before anybody doubts; each costs both
                 // nodes a wake-up or two.

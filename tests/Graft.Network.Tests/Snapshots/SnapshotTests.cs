@@ -59,6 +59,27 @@ public sealed class SnapshotTests
         Assert.True(bytes.AsSpan().SequenceEqual(sink.Bytes.ToArray()));
     });
 
+    [Theory]
+    [InlineData(true, 3.8, 4.2)]
+    [InlineData(false, 0.2, 0.4)]
+    public void The_rate_holds_only_while_the_node_writes(bool writes, double least, double most) => Town.Play(
+        async town =>
+        {
+            long count = 0;
+            (SnapshotFetcher fetcher, TestHost host) = await StartAsync(town, options => options with
+            {
+                SnapshotBytesPerSecond = 1_000_000,
+                SnapshotChunkBytes = 50_000,
+                CountWrites = () => writes ? ++count : 7,
+            });
+            host.Snapshot = _ => new Source(Content(4_000_000));
+            TimeSpan began = town.World.Time.Elapsed;
+
+            await FetchAsync(fetcher, new Sink());
+
+            Assert.InRange((town.World.Time.Elapsed - began).TotalSeconds, least, most);
+        });
+
     [Fact]
     public void The_rate_is_kept_by_all_snapshots_together() => Town.Play(async town =>
     {
