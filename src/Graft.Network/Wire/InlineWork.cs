@@ -60,6 +60,12 @@ public static class InlineWork
     }
 
     /// <summary>
+    /// Has a thread that has read a request from a connection also do what the request sets off, once the connection
+    /// has nothing else for it. On other threads somebody may wait, so they gather nothing.
+    /// </summary>
+    internal static Gathering GatherIfServing() => IsServing ? GatherInEvent() : default;
+
+    /// <summary>
     /// Serves an event: the first <see cref="GatherInEvent"/> in it gathers until its end. Nobody waits for this
     /// thread, so it also does <see cref="ILongWork"/>.
     /// </summary>

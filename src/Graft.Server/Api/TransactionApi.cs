@@ -1,5 +1,6 @@
 using System.Globalization;
 using Graft.Consensus;
+using Graft.Network;
 using Graft.Sqlite;
 using Microsoft.AspNetCore.Http;
 
@@ -51,7 +52,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
     internal async Task CommitAsync(Exchange exchange)
     {
         SqlTransaction transaction = await FindAsync(exchange);
-        LogIndex index = await transaction.CommitAsync(new WriteOptions { Timeout = exchange.Timeout }, exchange.Gone);
+        LogIndex index = await CommitAsync(exchange, transaction);
         cluster.SetServedBy(exchange);
         exchange.SetHeader("X-Graft-Index", index.Value);
         await exchange.AnswerJsonAsync(json =>
@@ -158,7 +159,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
         }
 
         SetHeaders(exchange.Parameters.Has(Commit) && answer.FirstFailure is null
-            ? await transaction.CommitAsync(new WriteOptions { Timeout = exchange.Timeout }, exchange.Gone)
+            ? await CommitAsync(exchange, transaction)
             : transaction.BeganAt);
         var tail = new AnswerTail(exchange.Elapsed, null);
         await exchange.AnswerLongAsync(
@@ -171,6 +172,17 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
         }
     }
 
+    private static ValueTask<LogIndex> CommitAsync(Exchange exchange, SqlTransaction transaction)
+    {
+        ValueTask<LogIndex> begun;
+        using (InlineWork.GatherIfServing())
+        {
+            begun = transaction.CommitAsync(new WriteOptions { Timeout = exchange.Timeout }, exchange.Gone);
+        }
+
+        return begun;
+    }
+
     private static SqlTransactionOptions OptionsOf(Exchange exchange)
     {
         exchange.Demand(exchange.Caller.Lacks(Needs.Writing) is null ? Needs.Writing : Needs.Reading);
@@ -180,6 +192,9 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
             User = exchange.Caller.UserOfWrites,
             Asker = exchange.Asker,
             IsReadOnly = parameters.Has("readonly"),
+
+            // Such a thread has read a request of HTTP/1.1, whose connection has no other one under way.
+            MayHoldThread = static () => InlineWork.IsServing && !InlineWork.IsWaiting,
         };
         TimeSpan idle = parameters.Duration("idle");
         return idle > TimeSpan.Zero ? options with { IdleMax = idle } : options;

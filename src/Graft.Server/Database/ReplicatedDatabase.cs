@@ -13,7 +13,7 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
     public ValueTask<SqlWritten> ExecuteAsync(SqlRequest request, WriteOptions options, CancellationToken cancellation)
     {
         ValueTask<SqlWritten> begun;
-        using (GatherIfServing())
+        using (InlineWork.GatherIfServing())
         {
             begun = database.ExecuteAsync(request, options, cancellation);
         }
@@ -27,7 +27,7 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
     public ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation)
     {
         ValueTask<SqlTransaction> begun;
-        using (GatherIfServing())
+        using (InlineWork.GatherIfServing())
         {
             begun = database.BeginAsync(options, default, cancellation);
         }
@@ -50,7 +50,7 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
         CancellationToken cancellation)
     {
         ValueTask<SqlRead> begun;
-        using (GatherIfServing())
+        using (InlineWork.GatherIfServing())
         {
             begun = database.QueryWithinAsync(query, answerBytesMax, consistency, timeout, cancellation);
         }
@@ -86,9 +86,4 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
 
     public ValueTask DumpAsync(Stream target, IReadOnlyCollection<string> tables, CancellationToken cancellation) =>
         database.Machine.DumpAsync(target, tables, cancellation);
-
-    // A thread that has read a request from a connection also does what the request sets off, once the connection has
-    // nothing else for it. On other threads somebody may wait.
-    private static InlineWork.Gathering GatherIfServing() =>
-        InlineWork.IsServing ? InlineWork.GatherInEvent() : default;
 }

@@ -48,4 +48,9 @@ public sealed record SqlTransactionOptions
     /// Its commit comes from elsewhere, by the account's own login: the command doesn't name the account.
     /// </summary>
     internal bool IsCommittedElsewhere { get; init; }
+
+    /// <summary>
+    /// Says whether a statement may run on the thread that asks for it, however long it takes. Null if none may.
+    /// </summary>
+    internal Func<bool>? MayHoldThread { get; init; }
 }

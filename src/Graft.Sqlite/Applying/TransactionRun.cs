@@ -19,6 +19,9 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     private long? _schemaNumber;
     private bool _mustLearn;
 
+    // The last call was begun on a thread with little stack, and has met long values.
+    private bool _isRising;
+
     /// <summary>
     /// It can take calls and be committed. A refused call ends it, and so does a statement that rolls it back.
     /// </summary>
@@ -36,7 +39,14 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     /// <summary>About how many bytes <see cref="Command"/> has.</summary>
     internal long CommandBytes { get; private set; }
 
+    /// <summary>Whether <see cref="WhyNotCommit"/> and <see cref="RollBack"/> need little stack.</summary>
+    internal bool EndsShallow => !_head.ForeignKeysOff && _executor.HasShallowSchema;
+
     public void Dispose() => _executor.Dispose();
+
+    /// <summary>Whether <see cref="Begin"/> needs little stack: it reads neither the schema nor foreign keys.</summary>
+    internal bool BeginsShallow(in TransactionHead head) =>
+        !_mustLearn && _schemaNumber == head.SchemaNumber && !head.ForeignKeysOff;
 
     /// <summary>Begins a transaction.</summary>
     /// <param name="head">What holds for all of its calls.</param>
@@ -76,6 +86,12 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     internal ReadOnlyMemory<byte> Call(ReadOnlyMemory<byte> call, AnswerPieces? pieces = null)
     {
         Invariant.Check(IsOpen && !call.IsEmpty);
+        if (_isRising)
+        {
+            _isRising = false;
+            return EndCall(CallEnd.Rises);
+        }
+
         _executor.LearnSchema();
         if (_foreseen?.WhyNotCall(call, session.Names) is { } costly)
         {
@@ -94,6 +110,29 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
             _executor.Pieces = null;
         }
     }
+
+    /// <summary>
+    /// Runs a call on any thread, if it needs little stack (docs/internals/sqlite.md, K5). Otherwise <see cref="Call"/>
+    /// has to follow with the same call, and nothing in between.
+    /// </summary>
+    /// <inheritdoc cref="Call" path="/exception"/>
+    internal bool TryCallShallow(ReadOnlyMemory<byte> call, out ReadOnlyMemory<byte> answer)
+    {
+        Invariant.Check(IsOpen && !call.IsEmpty);
+        answer = default;
+        if (_foreseen is not null || !_executor.IsShallowCall(call))
+        {
+            return false;
+        }
+
+        CallEnd end = BeginCall(new TransactionCall(call));
+        _isRising = end == CallEnd.Rises;
+        answer = _isRising ? default : EndCall(end);
+        return !_isRising;
+    }
+
+    /// <summary>The caller's thread goes on with other work.</summary>
+    internal void LeaveThread() => session.Hooks.Leave();
 
     /// <summary>
     /// Asks whether it may be committed, as SQLite does at a <c>COMMIT</c>. If it may not, it stays open, unless
@@ -136,12 +175,20 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         IsOpen = false;
     }
 
-    private ReadOnlyMemory<byte> Run(TransactionCall call)
+    private ReadOnlyMemory<byte> Run(TransactionCall call) => EndCall(BeginCall(call));
+
+    private CallEnd BeginCall(TransactionCall call)
     {
         Invariant.Check(IsOpen);
         CallEnd end = _executor.RunCall(call);
-        int at = _calls.Count;
         _calls.Add(call);
+        return end;
+    }
+
+    private ReadOnlyMemory<byte> EndCall(CallEnd end)
+    {
+        int at = _calls.Count - 1;
+        TransactionCall call = _calls[at];
         if (end == CallEnd.Rises)
         {
             call.Level = _executor.Level;

@@ -58,6 +58,26 @@ internal sealed class ForkedSession(ForkStore store, Fork fork) : IDisposable
         return _run ?? throw new InvalidOperationException("Nothing has begun.");
     }
 
+    /// <summary>Does something with the transaction on any thread, unless its beginning needs much stack.</summary>
+    /// <param name="work">Says whether it has done all.</param>
+    /// <inheritdoc cref="Run" path="/exception"/>
+    internal bool TryRunShallow(Func<TransactionRun, bool> work)
+    {
+        if (_run is null || (_next is { } next && !_run.BeginsShallow(next.Head)))
+        {
+            return false;
+        }
+
+        try
+        {
+            return work(Run());
+        }
+        finally
+        {
+            _run.LeaveThread();
+        }
+    }
+
     /// <summary>Ends the statement that runs, if one does, and with it the transaction. Any thread.</summary>
     internal unsafe void Interrupt()
     {

@@ -160,7 +160,9 @@ internal sealed class OpenTransaction(TransactionDesk desk, ulong id, SqlTransac
 
                 _texts.Add(request.Statements is [{ TextBytes: <= KeptTextBytes } first, ..] ? first.Sql : "");
                 ReadOnlyMemory<byte> answer = default;
-                await desk.Workers.RunAsync(() => answer = forked.Run().Call(call, pieces));
+                await desk.Workers.RunAsync(
+                    () => answer = forked.Run().Call(call, pieces),
+                    pieces is null ? TryHere(forked, run => run.TryCallShallow(call, out answer)) : null);
                 if (!forked.IsUnderWay)
                 {
                     await OverAsync(SqlAnswerCodec.Decode(answer).FirstFailure ?? TransactionRefusedException.Ended);
@@ -194,16 +196,8 @@ internal sealed class OpenTransaction(TransactionDesk desk, ulong id, SqlTransac
             SqlFailure? why = null;
             if (forked.HasWritten)
             {
-                await desk.Workers.RunAsync(() =>
-                {
-                    TransactionRun run = forked.Run();
-                    why = run.WhyNotCommit();
-                    if (why is null)
-                    {
-                        command = run.Command();
-                        forked.RollBack();
-                    }
-                });
+                await desk.Workers.RunAsync(
+                    () => Prepare(forked.Run()), TryHere(forked, run => run.EndsShallow && Prepare(run)));
             }
 
             if (why is null || !forked.IsUnderWay)
@@ -212,6 +206,18 @@ internal sealed class OpenTransaction(TransactionDesk desk, ulong id, SqlTransac
             }
 
             return why is null ? command : throw TransactionRefusedException.Of(why);
+
+            bool Prepare(TransactionRun run)
+            {
+                why = run.WhyNotCommit();
+                if (why is null)
+                {
+                    command = run.Command();
+                    forked.RollBack();
+                }
+
+                return true;
+            }
         },
         cancellation);
 
@@ -266,6 +272,10 @@ internal sealed class OpenTransaction(TransactionDesk desk, ulong id, SqlTransac
             desk.NoteConflict(ConflictTable.Find(failure.Message, _texts));
         }
     }
+
+    // To wake another thread and to be woken by it takes longer than most statements do.
+    private Func<bool>? TryHere(ForkedSession forked, Func<TransactionRun, bool> work) =>
+        Options.MayHoldThread?.Invoke() == true ? () => forked.TryRunShallow(work) : null;
 
     private async ValueTask<T> InTurnAsync<T>(Func<ForkedSession, ValueTask<T>> work, CancellationToken cancellation)
     {

@@ -16,8 +16,12 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
     private bool _disposed;
 
     /// <summary>Runs something on the thread that has the least to do.</summary>
+    /// <param name="work">What is to be done.</param>
+    /// <param name="tryHere">
+    /// Tried first on the caller's thread, in the place of a thread that is free. Says whether it has done the work.
+    /// </param>
     /// <exception cref="ObjectDisposedException">It has ended.</exception>
-    internal async Task RunAsync(Action work)
+    internal async Task RunAsync(Action work, Func<bool>? tryHere = null)
     {
         Busy chosen;
         lock (_gate)
@@ -37,18 +41,9 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
 
         try
         {
-            await chosen.Worker.RunAsync(() =>
-            {
-                TemporaryBudget.Current = _temporary;
-                try
-                {
-                    work();
-                }
-                finally
-                {
-                    TemporaryBudget.Current = null;
-                }
-            });
+            await (tryHere is null
+                ? chosen.Worker.RunAsync(Work)
+                : chosen.Worker.RunAsync(() => WithinShare(tryHere), Work));
         }
         finally
         {
@@ -56,6 +51,25 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
             {
                 chosen.Jobs--;
             }
+        }
+
+        void Work() => WithinShare(() =>
+        {
+            work();
+            return true;
+        });
+    }
+
+    private bool WithinShare(Func<bool> work)
+    {
+        TemporaryBudget.Current = _temporary;
+        try
+        {
+            return work();
+        }
+        finally
+        {
+            TemporaryBudget.Current = null;
         }
     }
 
