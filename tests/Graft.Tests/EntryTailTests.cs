@@ -22,6 +22,24 @@ public sealed class EntryTailTests
     }
 
     [Fact]
+    public void An_owner_that_was_given_back_is_not_given_back_again_when_the_tail_begins_anew()
+    {
+        EntryTail tail = new(LogIndex.Zero);
+        Owner[] owners = [new(), new(), new(), new()];
+        for (ulong index = 1; index <= 4; index++)
+        {
+            tail.Append(Entries(1, index, index, size: 80_000), owners[index - 1]);
+        }
+
+        tail.Trim(new LogIndex(4), new LogIndex(4), new LogIndex(4), batch: 0);
+        Assert.Equal([1, 0, 0, 0], owners.Select(static owner => owner.Released));
+
+        tail.Reset(new LogIndex(10), write: 0, batch: 0);
+        tail.Settle(write: 0, batch: 0);
+        Assert.Equal([1, 1, 1, 1], owners.Select(static owner => owner.Released));
+    }
+
+    [Fact]
     public void Truncated_bytes_stay_until_the_disk_and_the_state_machine_are_through_with_them()
     {
         EntryTail tail = new(LogIndex.Zero);

@@ -32,6 +32,9 @@ internal sealed class EntryTail
     private readonly List<StoredEntry> _copied = [];
     private StoredEntry[] _ring = new StoredEntry[16];
     private int _head;
+
+    // So many of the first owners were given back. To take each out of the list would move all the others.
+    private int _ownersGone;
     private int _count;
     private readonly EntryMemory? _memory;
     private long _bytes;
@@ -144,7 +147,7 @@ internal sealed class EntryTail
         }
 
         // One that is cut in two lives on for its first part.
-        while (_owners.Count > 0 && _owners[^1].First > last)
+        while (_owners.Count > _ownersGone && _owners[^1].First > last)
         {
             _condemned.Enqueue(Planted.BytesUsedAgainEarly ? (0, 0, _owners[^1].Owner) : (write, batch, _owners[^1].Owner));
             _owners.RemoveAt(_owners.Count - 1);
@@ -155,6 +158,7 @@ internal sealed class EntryTail
     internal void Reset(LogIndex start, ulong write, ulong batch)
     {
         Truncate(Start, write, batch);
+        DropOwnersGone();
         foreach ((LogIndex _, LogIndex _, IEntryOwner owner) in _owners)
         {
             _condemned.Enqueue((write, batch, owner));
@@ -200,10 +204,10 @@ internal sealed class EntryTail
         }
 
         TellBytes();
-        int done = 0;
-        while (done < _owners.Count && _owners[done].Last <= Start)
+        while (_ownersGone < _owners.Count && _owners[_ownersGone].Last <= Start)
         {
-            (LogIndex first, LogIndex last, IEntryOwner owner) = _owners[done++];
+            (LogIndex first, LogIndex last, IEntryOwner owner) = _owners[_ownersGone];
+            _owners[_ownersGone++] = default;
             if (last <= applied || first > submitted)
             {
                 owner.Release();
@@ -214,7 +218,16 @@ internal sealed class EntryTail
             }
         }
 
-        _owners.RemoveRange(0, done);
+        if (_ownersGone > _owners.Count / 2)
+        {
+            DropOwnersGone();
+        }
+    }
+
+    private void DropOwnersGone()
+    {
+        _owners.RemoveRange(0, _ownersGone);
+        _ownersGone = 0;
     }
 
     /// <summary>The group has ended on this node.</summary>

@@ -58,10 +58,9 @@ internal sealed partial class NodeRuntime
     /// anything.
     /// </returns>
     internal GroupActor? FindForPeer(GroupId id) =>
-        id != GroupBook.First && Find(id) is null or { View.Membership.Members.IsEmpty: true }
-            && Find(GroupBook.First) is { HasReplayed: false }
-            ? null
-            : FindOrCreate(id);
+        Find(id) is { View.Membership.Members.IsEmpty: false } known ? known
+        : id != GroupBook.First && Find(GroupBook.First) is { HasReplayed: false } ? null
+        : FindOrCreate(id);
 
     // Each time that the log or a snapshot says so, and so at each start too: a node that was away when the others
     // began has to begin some day.
