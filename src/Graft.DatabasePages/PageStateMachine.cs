@@ -82,6 +82,9 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     }
 
     /// <inheritdoc/>
+    public bool TryLeaveOpen() => _restored is null && Store.TryLeaveOpen();
+
+    /// <inheritdoc/>
     public ValueTask CheckpointAsync()
     {
         Store.Checkpoint();

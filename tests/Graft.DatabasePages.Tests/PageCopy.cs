@@ -42,23 +42,17 @@ internal sealed class PageCopy : IAsyncDisposable
 
     public ValueTask DisposeAsync() => Machine.DisposeAsync();
 
-    /// <summary>Carries out the next commands of the history.</summary>
+    /// <summary>Carries out the next commands of the history, in two batches with one commit.</summary>
     internal async Task ApplyAsync(int count)
     {
-        var batch = new CommandBatch();
-        for (int i = 0; i < count; i++)
+        byte[][] first = await ApplyAsync(Length, count / 2);
+        if (Machine.TryLeaveOpen())
         {
-            var at = new AppliedAt(new LogIndex((ulong)(Length + i + 1)), DateTimeOffset.UnixEpoch, 0);
-            batch.Add(_history.Log[Length + i].Command, at);
+            // The node uses their bytes for other entries.
+            Array.ForEach(first, static command => Array.Clear(command));
         }
 
-        await Machine.ApplyAsync(batch);
-        for (int i = 0; i < count; i++)
-        {
-            var answer = PageAnswer.Read(batch.AnswerAt(i).Span);
-            Assert.True(_history.Log[Length + i].Verdict == answer.Verdict, $"command {Length + i}: {answer}");
-        }
-
+        await ApplyAsync(Length + first.Length, count - first.Length);
         await CommitAsync(Length + count, replacesRows: false);
     }
 
@@ -94,6 +88,25 @@ internal sealed class PageCopy : IAsyncDisposable
     {
         using IStateDigest? digest = await Machine.BeginDigestAsync();
         return await digest!.ComputeAsync(TestContext.Current.CancellationToken);
+    }
+
+    private async Task<byte[][]> ApplyAsync(int from, int count)
+    {
+        var batch = new CommandBatch();
+        byte[][] commands = [.. Enumerable.Range(from, count).Select(at => _history.Log[at].Command.ToArray())];
+        for (int i = 0; i < count; i++)
+        {
+            batch.Add(commands[i], new AppliedAt(new LogIndex((ulong)(from + i + 1)), DateTimeOffset.UnixEpoch, 0));
+        }
+
+        await Machine.ApplyAsync(batch);
+        for (int i = 0; i < count; i++)
+        {
+            var answer = PageAnswer.Read(batch.AnswerAt(i).Span);
+            Assert.True(_history.Log[from + i].Verdict == answer.Verdict, $"command {from + i}: {answer}");
+        }
+
+        return commands;
     }
 
     private async Task CommitAsync(int length, bool replacesRows)

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Graft.Consensus;
@@ -15,6 +16,9 @@ internal sealed class Journal : IDisposable
     internal const int RecordHeadBytes = 9;
 
     private readonly List<ReadOnlyMemory<byte>> _pieces = [];
+
+    // Copies of records that come before the pieces.
+    private readonly ArrayBufferWriter<byte> _kept = new();
     private readonly Lock _flushing = new();
     private long _flushed;
     private long _asked;
@@ -61,7 +65,7 @@ internal sealed class Journal : IDisposable
     /// <summary>Adds a record to the next write.</summary>
     /// <param name="kind">What it is.</param>
     /// <param name="front">What comes first in it.</param>
-    /// <param name="body">The rest. Nobody changes either before <see cref="Write"/>.</param>
+    /// <param name="body">The rest. Nobody changes either before <see cref="Write"/> or <see cref="TryKeep"/>.</param>
     internal void Add(RecordKind kind, ReadOnlyMemory<byte> front, ReadOnlyMemory<byte> body = default)
     {
         byte[] head = new byte[RecordHeadBytes];
@@ -74,16 +78,32 @@ internal sealed class Journal : IDisposable
         _pieces.Add(body);
     }
 
+    /// <summary>Copies what was added, so that <see cref="Write"/> can come later.</summary>
+    /// <param name="bytesMax">How much may wait for it.</param>
+    /// <returns>False if more does; nothing was copied then.</returns>
+    internal bool TryKeep(int bytesMax)
+    {
+        if (CountUnwritten() > bytesMax)
+        {
+            return false;
+        }
+
+        foreach (ReadOnlyMemory<byte> piece in _pieces)
+        {
+            _kept.Write(piece.Span);
+        }
+
+        _pieces.Clear();
+        return true;
+    }
+
     /// <summary>Writes what was added, by one call.</summary>
     internal void Write()
     {
-        long bytes = 0;
+        long bytes = CountUnwritten();
+        _pieces.Insert(0, _kept.WrittenMemory);
+        _kept.ResetWrittenCount();
         _pieces.RemoveAll(static piece => piece.IsEmpty);
-        foreach (ReadOnlyMemory<byte> piece in _pieces)
-        {
-            bytes += piece.Length;
-        }
-
         File.Write(CollectionsMarshal.AsSpan(_pieces), Length);
         _pieces.Clear();
         Length += bytes;
@@ -107,5 +127,16 @@ internal sealed class Journal : IDisposable
                 _flushed = length;
             }
         }
+    }
+
+    private long CountUnwritten()
+    {
+        long bytes = _kept.WrittenCount;
+        foreach (ReadOnlyMemory<byte> piece in _pieces)
+        {
+            bytes += piece.Length;
+        }
+
+        return bytes;
     }
 }

@@ -15,6 +15,9 @@ namespace Graft.DatabasePages;
 /// </remarks>
 internal sealed class PageStore : IDisposable
 {
+    // To copy more takes longer than to write it.
+    private const int KeptBytesMax = 128 << 10;
+
     private readonly PageFiles _files;
     private readonly PageOptions _options;
     private readonly PageCatalog _catalog;
@@ -90,6 +93,9 @@ internal sealed class PageStore : IDisposable
         BinaryPrimitives.WriteUInt64LittleEndian(place, index.Value);
         Current.Add(RecordKind.Command, place, command);
     }
+
+    /// <summary>Lets the commit wait for more commands, if few bytes were added since the last one.</summary>
+    internal bool TryLeaveOpen() => Current.TryKeep(KeptBytesMax);
 
     /// <summary>Ends what was added since the last commit.</summary>
     internal void Commit(StateCommit commit)

@@ -22,6 +22,8 @@ internal sealed class ProgramMachine(PageStateMachine machine) : IDiskStateMachi
 
     public ValueTask CommitAsync(StateCommit commit) => machine.CommitAsync(commit);
 
+    public bool TryLeaveOpen() => machine.TryLeaveOpen();
+
     public ValueTask CheckpointAsync() => machine.CheckpointAsync();
 
     public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>
