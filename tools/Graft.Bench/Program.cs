@@ -4,6 +4,7 @@ using Graft.Bench.Cluster;
 using Graft.Bench.Follower;
 using Graft.Bench.Http;
 using Graft.Bench.Locks;
+using Graft.Bench.Programs;
 using Graft.Bench.Strangers;
 using Graft.Bench.Transactions;
 
@@ -18,5 +19,6 @@ return args switch
     ["locks", ..] => await LocksCommand.RunAsync(args.AsMemory(1)),
     ["strangers", ..] => await StrangersCommand.RunAsync(args.AsMemory(1)),
     ["follower", ..] => await FollowerCommand.RunAsync(args.AsMemory(1)),
+    [FileWriter.Verb, string path, string synchronous, string port] => FileWriter.Run(path, synchronous, port),
     _ => BenchCommand.Run(args),
 };

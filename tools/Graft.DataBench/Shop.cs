@@ -42,7 +42,7 @@ internal sealed class Shop : IAsyncDisposable
     /// <summary>Three servers of ours, which flush each commit on two of them at least.</summary>
     internal static async Task<Shop> OfGraftAsync(string root, CancellationToken stop)
     {
-        IHttpCluster cluster = await OwnHttpCluster.StartAsync(root, stop);
+        IHttpCluster cluster = await OwnHttpCluster.StartAsync(root, otherBuild: null, stop);
         var source = new GraftDataSource($"Host={cluster.Leader.Authority}");
         return new Shop(
             "Graft, 3 nodes", source.CreateConnection, options => options.UseGraft(source), source, cluster);

@@ -10,6 +10,7 @@ internal static class Questions
         new("embedded", "How fast are writes within a program?", (_, stop) => ClusterAnswers.EmbeddedAsync(stop)),
         new("sizes", "What does the size of a value change?", (_, stop) => ClusterAnswers.SizesAsync(stop)),
         new("sql", "How many SQL inserts a second?", SqlAnswer.MeasureAsync),
+        new("program", "How many commits a second under graft run?", (_, stop) => ProgramAnswer.MeasureAsync(stop)),
         new("failover", "How long does a failover take?", (_, stop) => FailoverAnswer.MeasureAsync(stop)),
         new("catch-up", "How fast does a new node get the data?", (_, stop) => CatchUpAnswer.MeasureAsync(stop)),
         new("start", "How long does a node with much data take to start?", StartAnswer.MeasureAsync),

@@ -20,6 +20,7 @@ internal sealed record ClusterArguments
           --warm S         seconds before the first round; a node's code is slow in its first  (10)
           --rounds N       how many of each, 1 to 99; medians are shown                        (3)
           --nodes N        members, 1 to 9                                                     (3)
+          --groups N       with --inside: the clients write to so many groups, 1 to 1000       (1)
           --read LEVEL     read instead of writing: linearizable, lease or local
           --spread         call all members alike; without, the leader
           --inside         the clients live in the leader's process, as in a program that embeds a node; without, they live
@@ -43,6 +44,8 @@ internal sealed record ClusterArguments
 
     internal int Nodes { get; private init; } = 3;
 
+    internal int Groups { get; private init; } = 1;
+
     internal IReadOnlyList<string> Rivals { get; private init; } = [];
 
     internal string? Directory { get; private init; }
@@ -58,7 +61,7 @@ internal sealed record ClusterArguments
         bool isBoth = Load.Read is null && Rivals.Contains("etcd", StringComparer.Ordinal);
         ClusterLoad[] kinds = isBoth ? [Load, Load with { Read = "linearizable" }] : [Load];
         return new ContestPlan(
-            [ClusterSide.Own(Nodes), .. Rivals.Select(name => ClusterSide.Rival(name, Nodes))],
+            [ClusterSide.Own(Nodes, groups: Groups), .. Rivals.Select(name => ClusterSide.Rival(name, Nodes, Groups))],
             [.. from load in kinds from clients in Clients select load with { Clients = clients }])
         {
             Rounds = Rounds,
@@ -96,6 +99,9 @@ internal sealed record ClusterArguments
                     break;
                 case "--nodes":
                     arguments = arguments with { Nodes = Number(option, value, 1, 9, ref error) };
+                    break;
+                case "--groups":
+                    arguments = arguments with { Groups = Number(option, value, 1, 1000, ref error) };
                     break;
                 case "--rounds":
                     arguments = arguments with { Rounds = Number(option, value, 1, 99, ref error) };

@@ -12,25 +12,24 @@ internal sealed record ClusterSide(string Name, Func<string, CancellationToken, 
 
     private const string OtherBuild = "graft=";
 
-    internal static ClusterSide Own(int nodes, string? program = null) => new(
+    internal static ClusterSide Own(int nodes, string? program = null, int groups = 1) => new(
         program is null ? "Graft" : $"Graft of {program}",
-        (root, stop) => OwnCluster.StartAsync(nodes, program, [], root, stop));
+        (root, stop) => OwnCluster.StartAsync(nodes, program, ["--groups", $"{groups}"], root, stop));
 
     /// <summary>Three of our nodes, all members of so many groups, over which callers inside them are spread.</summary>
-    internal static ClusterSide Groups(int groups) => new(
-        groups == 1 ? "one group" : $"{groups} groups",
-        (root, stop) => OwnCluster.StartAsync(3, null, ["--groups", $"{groups}"], root, stop));
+    internal static ClusterSide Groups(int groups) =>
+        Own(3, groups: groups) with { Name = groups == 1 ? "one group" : $"{groups} groups" };
 
     internal static bool IsRival(string name) =>
         name is "etcd" or "canonical" or "canonical-together"
         || (name.StartsWith(OtherBuild, StringComparison.Ordinal) && File.Exists(name[OtherBuild.Length..]));
 
     /// <exception cref="BenchmarkFailedException">It isn't installed; the message says how it would be.</exception>
-    internal static ClusterSide Rival(string name, int nodes)
+    internal static ClusterSide Rival(string name, int nodes, int groups = 1)
     {
         if (name.StartsWith(OtherBuild, StringComparison.Ordinal))
         {
-            return Own(nodes, name[OtherBuild.Length..]);
+            return Own(nodes, name[OtherBuild.Length..], groups);
         }
 
         bool isEtcd = name == "etcd";

@@ -18,6 +18,7 @@ internal sealed record HttpArguments
           --rows N             rows in a request, 1 to 1000, in one transaction if above 1    (1)
           --seconds S          measured seconds, 0.1 to 600; a third of it, but 1 to 5, is run before  (5)
           --rival rqlite=PATH  rqlited on the same calls, in turns with ours
+          --rival graft=PATH   the same with another build of ours: its Graft.Cli.dll
           --rounds N           how many of each, 1 to 99                                (3)
           --dir PATH           where servers keep their data, in a directory that is made there and removed  (the system's temporary one)
           --json               print JSON instead of text
@@ -31,6 +32,8 @@ internal sealed record HttpArguments
     internal double Seconds { get; init; } = 5;
 
     internal string? Rival { get; init; }
+
+    internal string? OtherBuild { get; init; }
 
     internal int Rounds { get; init; } = 3;
 
@@ -65,7 +68,10 @@ internal sealed record HttpArguments
                     arguments = arguments with { Seconds = seconds };
                     break;
                 case "--rival" when value.StartsWith(Rqlite, StringComparison.Ordinal) && File.Exists(value[Rqlite.Length..]):
-                    arguments = arguments with { Rival = value[Rqlite.Length..] };
+                    arguments = arguments with { Rival = value[Rqlite.Length..], OtherBuild = null };
+                    break;
+                case "--rival" when OwnHttpCluster.FindOtherBuild(value) is { } build:
+                    arguments = arguments with { OtherBuild = build, Rival = null };
                     break;
                 case "--dir" when System.IO.Directory.Exists(value):
                     arguments = arguments with { Directory = value };

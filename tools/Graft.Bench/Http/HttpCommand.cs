@@ -37,10 +37,14 @@ internal static class HttpCommand
         Directory.CreateDirectory(root);
         try
         {
-            Add("graft", await OwnHttpCluster.StartAsync(root, cancellation));
+            Add("graft", await OwnHttpCluster.StartAsync(root, otherBuild: null, cancellation));
             if (arguments.Rival is { } program)
             {
                 Add("rqlite", await RqliteCluster.StartAsync(program, root, cancellation));
+            }
+            else if (arguments.OtherBuild is { } build)
+            {
+                Add("other", await OwnHttpCluster.StartAsync(root, build, cancellation));
             }
 
             await Task.WhenAll(sides.Select(side => HttpLoad.PrepareAsync(side.Cluster.Leader, cancellation)));
@@ -64,7 +68,10 @@ internal static class HttpCommand
                 arguments.Rounds,
                 arguments.Seconds,
                 [.. counts.Select(clients => new HttpReport.Row(
-                    clients, MedianOf(sides[0].Runs[clients]), sides.Count > 1 ? MedianOf(sides[1].Runs[clients]) : null))]);
+                    clients, MedianOf(sides[0].Runs[clients]), sides.Count > 1 ? MedianOf(sides[1].Runs[clients]) : null))])
+            {
+                RivalName = sides[^1].Name,
+            };
         }
         finally
         {

@@ -10,6 +10,9 @@ namespace Graft.Bench.Http;
 /// <param name="Rows">One for each number of clients.</param>
 internal sealed record HttpReport(int RowsEach, int Rounds, double Seconds, IReadOnlyList<HttpReport.Row> Rows)
 {
+    /// <summary>Whose figures stand beside ours.</summary>
+    internal required string RivalName { get; init; }
+
     internal string ToText()
     {
         var text = new StringBuilder();
@@ -21,7 +24,7 @@ internal sealed record HttpReport(int RowsEach, int Rounds, double Seconds, IRea
             Append(row.Clients, "graft", row.Own, row.Ratio);
             if (row.Rival is { } rival)
             {
-                Append(row.Clients, "rqlite", rival, null);
+                Append(row.Clients, RivalName, rival, null);
             }
         }
 
@@ -34,7 +37,7 @@ internal sealed record HttpReport(int RowsEach, int Rounds, double Seconds, IRea
 
     /// <param name="Clients">How many called at once.</param>
     /// <param name="Own">Our median round.</param>
-    /// <param name="Rival">rqlite's; null if it wasn't measured here.</param>
+    /// <param name="Rival">The rival's; null if it wasn't measured here.</param>
     internal sealed record Row(int Clients, HttpRun Own, HttpRun? Rival)
     {
         /// <summary>Of our throughput to the rival's.</summary>

@@ -13,15 +13,21 @@ internal sealed class OwnHttpCluster : IHttpCluster
 
     public TimeSpan ProcessorTime => new(_servers.Sum(static server => server.ProcessorTime.Ticks));
 
+    /// <summary>The build that <c>--rival graft=PATH</c> names; null if the value names none.</summary>
+    internal static string? FindOtherBuild(string value) =>
+        value.Split('=', 2) is ["graft", var path] && File.Exists(path) ? path : null;
+
     /// <param name="root">Their data is kept below it.</param>
+    /// <param name="otherBuild">The Graft.Cli.dll of another build; null for the one beside this program.</param>
     /// <param name="cancellation">Given up; what was started is ended.</param>
     /// <exception cref="IOException">A server didn't start.</exception>
-    internal static async Task<IHttpCluster> StartAsync(string root, CancellationToken cancellation)
+    internal static async Task<IHttpCluster> StartAsync(string root, string? otherBuild, CancellationToken cancellation)
     {
         var cluster = new OwnHttpCluster();
         try
         {
-            string program = Path.Join(AppContext.BaseDirectory, "Graft.Cli.dll");
+            string program = otherBuild ?? Path.Join(AppContext.BaseDirectory, "Graft.Cli.dll");
+            root = otherBuild is null ? root : Path.Join(root, "other");
             string? founder = null;
             for (int node = 0; node < Nodes; node++)
             {

@@ -25,6 +25,7 @@ internal sealed record TransactionsArguments
           --writers N     with --insert: how many clients write plainly, 0 to 250   (4)
           --pause MS      how long a client waits before each request of a transaction, as a program does that
                           thinks or calls others, 0 to 10000                        (0; with --insert 100)
+          --rival graft=PATH  without --insert: also another build of ours, in turns; PATH is its Graft.Cli.dll
           --seconds S     measured seconds, 0.1 to 600                              (3)
           --rounds N      how many of each, 1 to 99                                 (3)
           --dir PATH      where the data lies, in a directory that is made there and removed
@@ -57,6 +58,8 @@ internal sealed record TransactionsArguments
     internal int Rounds { get; init; } = 3;
 
     internal string? Directory { get; private init; }
+
+    internal string? OtherBuild { get; private init; }
 
     internal bool IsJson { get; private init; }
 
@@ -106,6 +109,7 @@ internal sealed record TransactionsArguments
             value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
             && seconds is >= 0.1 and <= 600 => this with { Seconds = seconds },
         "--rounds" when HttpArguments.TryNumber(value, 99, out int rounds) => this with { Rounds = rounds },
+        "--rival" when OwnHttpCluster.FindOtherBuild(value) is { } build => this with { OtherBuild = build },
         "--dir" when System.IO.Directory.Exists(value) => this with { Directory = value },
         _ => null,
     };

@@ -41,15 +41,22 @@ internal static class TransactionsCommand
         Directory.CreateDirectory(root);
         try
         {
-            await using IHttpCluster cluster = await OwnHttpCluster.StartAsync(root, stop);
+            await using IHttpCluster cluster = await OwnHttpCluster.StartAsync(root, otherBuild: null, stop);
+            await using IHttpCluster? other = arguments is { OtherBuild: { } build, IsInsert: false }
+                ? await OwnHttpCluster.StartAsync(root, build, stop)
+                : null;
             string[] tables = arguments.IsInsert ? FamilyScript.Tables : CounterScript.Tables(arguments.Rows);
-            Create(cluster.Leader, [.. tables, PlainWriter.Table]);
             int writers = arguments.IsInsert ? arguments.Writers : 0;
-            await RunAsync(cluster, arguments, WarmingClients, writers, stop, isWarming: true);
+            foreach (IHttpCluster each in new[] { cluster, other }.OfType<IHttpCluster>())
+            {
+                Create(each.Leader, [.. tables, PlainWriter.Table]);
+                await RunAsync(each, arguments, WarmingClients, writers, stop, isWarming: true);
+            }
+
             return arguments.IsInsert
                 ? await BesidePlainWritesAsync(cluster, arguments, stop)
                 : await BesideLocalFileAsync(
-                    cluster, new LocalFile(Path.Join(root, "local.db"), tables), arguments, stop);
+                    cluster, other, new LocalFile(Path.Join(root, "local.db"), tables), arguments, stop);
         }
         finally
         {
@@ -58,8 +65,13 @@ internal static class TransactionsCommand
     }
 
     private static async Task<TransactionsReport> BesideLocalFileAsync(
-        IHttpCluster cluster, LocalFile file, TransactionsArguments arguments, CancellationToken stop)
+        IHttpCluster cluster,
+        IHttpCluster? other,
+        LocalFile file,
+        TransactionsArguments arguments,
+        CancellationToken stop)
     {
+        var others = new Rounds<TransactionFigures>(arguments.Clients);
         var own = new Rounds<TransactionFigures>(arguments.Clients);
         var local = new Rounds<TransactionFigures>(arguments.Clients);
         for (int round = 0; round < arguments.Rounds; round++)
@@ -68,6 +80,11 @@ internal static class TransactionsCommand
             {
                 (TransactionFigures? run, _) = await RunAsync(cluster, arguments, clients, 0, stop);
                 own.Add(clients, run!);
+                if (other is not null)
+                {
+                    others.Add(clients, (await RunAsync(other, arguments, clients, 0, stop)).Transactions!);
+                }
+
                 local.Add(clients, await file.RunAsync(Scripts(arguments, clients), arguments.Seconds, stop));
             }
         }
@@ -81,7 +98,10 @@ internal static class TransactionsCommand
                 own.Median(clients, static run => run.PerSecond),
                 local.Median(clients, static run => run.PerSecond),
                 null,
-                null))]);
+                null)
+            {
+                OtherBuild = other is null ? null : others.Median(clients, static run => run.PerSecond),
+            })]);
     }
 
     private static async Task<TransactionsReport> BesidePlainWritesAsync(

@@ -23,6 +23,11 @@ internal sealed record TransactionsReport(
         foreach (Row row in Rows)
         {
             Append(row.Clients, "3 nodes", row.Own);
+            if (row.OtherBuild is { } other)
+            {
+                Append(row.Clients, "other", other);
+            }
+
             if (row.Local is { } local)
             {
                 Append(row.Clients, "local file", local);
@@ -67,7 +72,11 @@ internal sealed record TransactionsReport(
         TransactionFigures Own,
         TransactionFigures? Local,
         TransactionFigures? Single,
-        PlainWrites? Plain);
+        PlainWrites? Plain)
+    {
+        /// <summary>On three nodes of another build; null if none was measured.</summary>
+        public TransactionFigures? OtherBuild { get; init; }
+    }
 
     /// <summary>Writes of clients that open no transactions.</summary>
     /// <param name="Alone">How many a second without the transactions.</param>

@@ -1,0 +1,93 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Graft.Bench.Cluster;
+using Graft.Bench.Http;
+using Graft.NodeProcess;
+
+namespace Graft.Bench.Programs;
+
+/// <summary>A <see cref="FileWriter"/> under three <c>graft run</c>, or alone.</summary>
+internal sealed class ProgramCluster : IMeasuredCluster
+{
+    private const int Nodes = 3;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private readonly List<ServerChild> _processes = [];
+    private TcpClient? _link;
+
+    public TimeSpan Processor => new(_processes.Sum(static process => process.ProcessorTime.Ticks));
+
+    /// <param name="synchronous">The value of SQLite's pragma.</param>
+    /// <param name="isReplicated">Whether the program runs under <c>graft run</c>.</param>
+    internal static ClusterSide Side(string synchronous, bool isReplicated) => new(
+        $"{(isReplicated ? "under graft run" : "alone")}, {synchronous}",
+        (root, stop) => StartAsync(synchronous, isReplicated, root, stop));
+
+    // It doesn't tell.
+    public Task<long> CountFlushesAsync() => Task.FromResult(0L);
+
+    public async Task<LoadResult> LoadAsync(ClusterLoad load, Func<Task> edge, CancellationToken cancellation)
+    {
+        await using var orders = new StreamWriter(_link!.GetStream(), leaveOpen: true);
+        using var answers = new StreamReader(_link.GetStream(), leaveOpen: true);
+        return await load.Order.GiveAsync(orders, answers, "", edge, cancellation);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (ServerChild process in _processes)
+        {
+            await process.DisposeAsync();
+        }
+
+        _link?.Dispose();
+    }
+
+    private static async Task<IMeasuredCluster> StartAsync(
+        string synchronous, bool isReplicated, string root, CancellationToken cancellation)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        string port = ((IPEndPoint)listener.LocalEndpoint).Port.ToString(CultureInfo.InvariantCulture);
+        string[] addresses = [.. FreePorts.Find(isReplicated ? Nodes : 1).Select(static each => $"127.0.0.1:{each}")];
+        var cluster = new ProgramCluster();
+        try
+        {
+            foreach ((int at, string address) in addresses.Index())
+            {
+                string home = Directory.CreateDirectory(Path.Join(root, $"machine{at}")).FullName;
+                string file = Path.Join(home, "bench.db");
+                string[] writer = [Beside("Graft.Bench.dll"), FileWriter.Verb, file, synchronous, port];
+                string[] node =
+                [
+                    Beside("Graft.Cli.dll"), "run", address, "-c", string.Join(',', addresses), "--allow-anonymous",
+                    "--data", Path.Join(home, "data"), "--database", file, "--log-level", "warn", "--", "dotnet",
+                ];
+                cluster._processes.Add(ServerChild.Start("dotnet", isReplicated ? [.. node, .. writer] : writer));
+            }
+
+            using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            patience.CancelAfter(Patience);
+            try
+            {
+                cluster._link = await listener.AcceptTcpClientAsync(patience.Token);
+            }
+            catch (OperationCanceledException late) when (!cancellation.IsCancellationRequested)
+            {
+                cluster._processes.ForEach(static process => process.ExpectRunning());
+                throw new IOException($"The program hasn't started after {Patience.TotalSeconds:0} s.", late);
+            }
+
+            return cluster;
+        }
+        catch
+        {
+            await cluster.DisposeAsync();
+            throw;
+        }
+    }
+
+    private static string Beside(string name) => Path.Join(AppContext.BaseDirectory, name);
+}
