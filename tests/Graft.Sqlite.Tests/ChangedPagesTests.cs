@@ -24,6 +24,17 @@ public sealed class ChangedPagesTests
         Assert.InRange(WalBytes(database), 24 << 20, long.MaxValue);
     }
 
+    [Fact]
+    public void SqliteKeepsToAShareWhoseLowestByteIsZero()
+    {
+        using var connection = SqliteConnection.Open(
+            SqliteLibrary.Load(path: null), ":memory:", OpenFlags.ReadWrite | OpenFlags.Create, vfs: null);
+
+        ChangedPages.Limit(connection, ChangedPages.ShareOf(writers: 1));
+
+        Assert.Equal(["32768"], TableShape.Column(connection, "PRAGMA cache_spill"));
+    }
+
     [Theory]
     [InlineData(1, 32_768)]
     [InlineData(2, 32_768)]

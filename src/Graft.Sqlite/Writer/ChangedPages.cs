@@ -31,13 +31,21 @@ internal sealed class ChangedPages : IDisposable
     internal static int ShareOf(int writers) =>
         (int)Math.Max(1, Math.Min(WriterBytesMax, BytesMax / Math.Max(1, writers)) / FixedSettings.PageSize);
 
+    /// <summary>Has a connection keep no more than so many.</summary>
+    /// <remarks>
+    /// SQLite also takes the number's lowest byte for ON or OFF (<c>PragTyp_CACHE_SPILL</c> in its pragma.c). With OFF
+    /// it would keep all pages.
+    /// </remarks>
+    internal static void Limit(SqliteConnection connection, int pages) =>
+        connection.Execute($"PRAGMA cache_spill={pages}; PRAGMA cache_spill=ON");
+
     /// <summary>Tells SQLite, if the number has changed. Between two transactions.</summary>
     internal void Follow(SqliteConnection connection)
     {
         int pages = ShareOf(Volatile.Read(ref _writers));
         if (pages != _pages)
         {
-            connection.Execute($"PRAGMA cache_spill={pages}");
+            Limit(connection, pages);
             _pages = pages;
         }
     }
