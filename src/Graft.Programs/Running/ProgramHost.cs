@@ -152,6 +152,7 @@ internal sealed class ProgramHost(
     {
         if (!await HasDatabaseAsync(cancellation))
         {
+            await PageMembers.UntilJoinedAsync(pages, options.Machines.Count, cancellation);
             NodeId first = await machines.FindFirstAsync(_files.HasOwn, cancellation);
             if (first != _main.Leader)
             {

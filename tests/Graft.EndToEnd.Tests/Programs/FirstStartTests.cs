@@ -1,0 +1,53 @@
+using System.Runtime.InteropServices;
+
+namespace Graft.EndToEnd.Tests.Programs;
+
+/// <summary>Three machines that run <c>graft run</c> for the first time.</summary>
+public sealed class FirstStartTests
+{
+    private const string Started = "The program is started on this machine";
+
+    [Fact]
+    public async Task The_program_begins_once_all_machines_vote_on_its_commits()
+    {
+        Assert.SkipUnless(
+            OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture == Architecture.X64,
+            "graft run needs Linux on x64.");
+        using var bound = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+        bound.CancelAfter(TimeSpan.FromMinutes(3));
+        string root = Directory.CreateTempSubdirectory("graft-first-start-").FullName;
+        string[] nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
+        string all = string.Join(',', nodes);
+        ProgramMachine[] machines =
+        [
+            .. nodes.Select((node, at) => new ProgramMachine(
+                Directory.CreateDirectory(Path.Join(root, $"machine{at}")).FullName,
+                ["run", node, "-c", all, "--data", "data", "--database", "a.db", "--", "sleep", "600"])),
+        ];
+
+        try
+        {
+            Array.ForEach(machines, static machine => machine.Start());
+            ProgramMachine? first;
+            while ((first = Array.Find(machines, HasStarted)) is null)
+            {
+                await Task.Delay(50, bound.Token);
+            }
+
+            string members = first.Said.Split(Started)[0].Split('\n')
+                .Last(static line => line.Contains("the members of g2 are", StringComparison.Ordinal));
+            Assert.All(nodes, node => Assert.Contains($"{node}:voter", members, StringComparison.Ordinal));
+        }
+        finally
+        {
+            foreach (ProgramMachine machine in machines)
+            {
+                await machine.DisposeAsync();
+            }
+
+            Directory.Delete(root, recursive: true);
+        }
+    }
+
+    private static bool HasStarted(ProgramMachine machine) => machine.Said.Contains(Started, StringComparison.Ordinal);
+}
