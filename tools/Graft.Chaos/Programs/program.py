@@ -52,9 +52,10 @@ def write(connection, writer, number, size):
                 "SELECT coalesce(sum(length(payload)), 0) FROM entries WHERE writer = ? AND number BETWEEN ? AND ?", old
             ).fetchone()[0]
             connection.execute("UPDATE entries SET payload = x'' WHERE writer = ? AND number BETWEEN ? AND ?", old)
+        # A request whose caller has lost its connection may be committed behind later ones.
         connection.execute(
             "INSERT INTO totals VALUES (?1, ?2, 1, ?3) ON CONFLICT(writer) DO UPDATE "
-            "SET last = excluded.last, count = count + 1, bytes = bytes + excluded.bytes",
+            "SET last = max(last, excluded.last), count = count + 1, bytes = bytes + excluded.bytes",
             (writer, number, size - freed),
         )
         connection.execute("COMMIT")
