@@ -95,7 +95,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
     private ValueTask<int> ReadAsync() =>
         _bytes.ReadAsync(_input.Writer.GetMemory(ReadBytesMin), CancellationToken.None);
 
-    // Also while a request is served: so a client that goes is noticed.
+    // Also while a request waits: so a client that goes is noticed. What a request does on this thread comes first.
     private async Task ReceiveAsync()
     {
         Exception? lost = null;
