@@ -162,7 +162,7 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
 
     // Of a new node that is silent it says how that one is removed.
     [GeneratedRegex(
-        "remove the old member: graft member remove (?<node>n[0-9]+)",
+        "; remove the old member: graft member remove (?<node>n[0-9]+)",
         RegexOptions.ExplicitCapture,
         matchTimeoutMilliseconds: 1000)]
     private static partial Regex RemoveCommand();

@@ -33,7 +33,12 @@ internal sealed class RestoredBackups(
         }
 
         machine.KillAll();
-        Directory.Delete(machine.Data, recursive: true);
+
+        // If there was no backup, the node may not have come so far.
+        if (Directory.Exists(machine.Data))
+        {
+            Directory.Delete(machine.Data, recursive: true);
+        }
     }
 
     private async Task<string?> RestoreAsync(string file, long begin, long end, CancellationToken cancellation)

@@ -15,19 +15,16 @@ internal sealed partial class PageCopies(IReadOnlyList<string> nodes) : IDisposa
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    // A member that has caught up gets its vote then.
-    private static readonly TimeSpan UntilVote = TimeSpan.FromSeconds(2);
-
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
 
     public void Dispose() => _http.Dispose();
 
     /// <summary>Waits for that, as another fault may be under way.</summary>
     /// <returns>False if it takes too long.</returns>
-    internal async Task<bool> WaitUntilCompleteAsync(CancellationToken cancellation)
+    internal async Task<bool> WaitUntilCompleteAsync(ClusterCommands commands, CancellationToken cancellation)
     {
         long start = Stopwatch.GetTimestamp();
-        while (!await AreCompleteAsync(cancellation))
+        while (!await AreCompleteAsync(cancellation) || !await AllVoteAsync(commands, cancellation))
         {
             if (Stopwatch.GetElapsedTime(start) > Patience)
             {
@@ -37,8 +34,18 @@ internal sealed partial class PageCopies(IReadOnlyList<string> nodes) : IDisposa
             await Task.Delay(Pause, cancellation);
         }
 
-        await Task.Delay(UntilVote, cancellation);
         return true;
+    }
+
+    // A member that has the log votes only once it has applied it. Its user asks graft doctor, and so does this.
+    private async Task<bool> AllVoteAsync(ClusterCommands commands, CancellationToken cancellation)
+    {
+        (_, string said) = await commands.TypeAsync(cancellation, "doctor");
+        string[] words = said.Split(default(char[]), StringSplitOptions.RemoveEmptyEntries);
+
+        // Without a leader nobody would have said it.
+        return !string.Join(' ', words).Contains("machines lack", StringComparison.Ordinal)
+            && await AreCompleteAsync(cancellation);
     }
 
     private async Task<bool> AreCompleteAsync(CancellationToken cancellation)

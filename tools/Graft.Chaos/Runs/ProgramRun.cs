@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Graft.Consensus;
 
 namespace Graft.Chaos;
 
@@ -69,16 +70,25 @@ internal sealed class ProgramRun : LayerRun
         var disks = new LostDisks(Machines, Nodes, Findings);
         _others =
         [
-            new Fault("disk lost", async (machine, random, stop) =>
-            {
-                if (await _copies.WaitUntilCompleteAsync(stop))
-                {
-                    await disks.LoseAsync(machine, random, stop);
-                }
-            }),
-            new Fault("log spoiled", disks.SpoilAsync),
+            new Fault(
+                "disk lost", (machine, random, stop) => WhenCompleteAsync(disks.LoseAsync, machine, random, stop)),
+            new Fault(
+                "log spoiled", (machine, random, stop) => WhenCompleteAsync(disks.SpoilAsync, machine, random, stop)),
             .. clocks is null ? [] : (ReadOnlySpan<Fault>)[new("clock wrong", WrongClocks.JumpAsync)],
         ];
+    }
+
+    // The database may lack on one machine at a time.
+    private async Task WhenCompleteAsync(
+        Func<Machine, SeededRandom, CancellationToken, Task> make,
+        Machine machine,
+        SeededRandom random,
+        CancellationToken stop)
+    {
+        if (await _copies.WaitUntilCompleteAsync(new ClusterCommands(Machines, Nodes), stop))
+        {
+            await make(machine, random, stop);
+        }
     }
 
     protected override MachineFaults NewFaults() =>
