@@ -88,7 +88,9 @@ internal sealed unsafe class SupervisorLoop : IDisposable
 
         _node.Drain();
         _commands.Answer(isLast: true);
-        int exitCode = _hasBegun ? _processes.Program.ExitCode : SupervisorCommand.Failed;
+
+        // A run that is ended before its program has begun hasn't failed.
+        int exitCode = _hasBegun ? _processes.Program.ExitCode : 128 + Linux.Terminate;
         _node.Log(LogLevel.Information, Summarize());
         _node.SendEnded(exitCode);
         _node.Drain();

@@ -201,14 +201,14 @@ public sealed class FailureTests : IDisposable
     }
 
     [Fact]
-    public void A_run_that_is_stopped_before_its_program_starts_ends()
+    public void A_run_that_is_stopped_before_its_program_starts_ends_as_by_SIGTERM()
     {
         _folder.Lease = TimeSpan.Zero;
         using NodeDouble node = _folder.Start("echo", "started");
 
         node.Send(NodeMessage.Stop, 0, 1000);
 
-        Assert.Equal(SupervisorCommand.Failed, node.WaitForExit());
+        Assert.Equal(128 + Linux.Terminate, node.WaitForExit());
         Assert.Equal("", node.Output);
     }
 
