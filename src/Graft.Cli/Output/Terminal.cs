@@ -97,13 +97,20 @@ internal sealed record Terminal
         : (Console.WindowWidth, Console.WindowHeight) is (> 20 and var width, > 3 and var height) ? (width, height)
         : (80, 25);
 
-    internal static Terminal OfMachine()
+    /// <summary>A writer of UTF-8 that several tasks may use at once. Each text is written whole.</summary>
+    /// <remarks>A bare <see cref="StreamWriter"/> throws if a write begins before the last one has ended.</remarks>
+    internal static TextWriter OpenWriter(Stream stream)
     {
         var utf8 = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
+        return TextWriter.Synchronized(new StreamWriter(stream, utf8, 1 << 14) { AutoFlush = true, NewLine = "\n" });
+    }
+
+    internal static Terminal OfMachine()
+    {
         return new Terminal
         {
-            Out = new StreamWriter(OpenOutput(), utf8, 1 << 14) { AutoFlush = true, NewLine = "\n" },
-            Error = new StreamWriter(Console.OpenStandardError(), utf8) { AutoFlush = true, NewLine = "\n" },
+            Out = OpenWriter(OpenOutput()),
+            Error = OpenWriter(Console.OpenStandardError()),
             IsInputTerminal = !Console.IsInputRedirected,
             IsOutputTerminal = !Console.IsOutputRedirected,
             IsErrorTerminal = !Console.IsErrorRedirected,
