@@ -151,7 +151,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
         string let = "";
         foreach ((char letter, string user) in Users)
         {
-            await using CallConnection connection = await OpenAsync(Credential.OfUser(user, SecuredServer.Password));
+            await using CallConnection connection = await OpenAsync(SecuredServer.LoginOf(user));
             let += IsForbidden(await CallAsync(connection, method, body)) ? '.' : letter;
         }
 
@@ -163,7 +163,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     public async Task A_read_without_a_query_takes_any_login()
     {
         await MakeAccountsAsync();
-        await using CallConnection connection = await OpenAsync(Credential.OfUser("none", SecuredServer.Password));
+        await using CallConnection connection = await OpenAsync(SecuredServer.LoginOf("none"));
 
         byte[] read = new ReadCall(ReadConsistency.Local, null).Encode();
         CallReply reply = await CallAsync(connection, CallMethod.Read, read);
@@ -192,7 +192,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
         string let = "";
         foreach ((char letter, string user) in Users[..^1])
         {
-            await using CallConnection connection = await OpenAsync(Credential.OfUser(user, SecuredServer.Password));
+            await using CallConnection connection = await OpenAsync(SecuredServer.LoginOf(user));
             let += IsForbidden(await CallAsync(connection, CallMethod.Write, call)) ? '.' : letter;
         }
 
@@ -219,8 +219,8 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
         ulong revision = cluster.First.Server.Database.Machine.Accounts.Revision;
         byte[] promote = new WriteCall(WriteForm.Command, default, SqlWire.Encode(new AccountChange.Put(revision, "both", AccountRights.None.Change("admin", true)!, null))).Encode();
         byte[] list = new ReadCall(ReadConsistency.Local, SqlWire.EncodeAccountsQuery()).Encode();
-        await using CallConnection both = await OpenAsync(Credential.OfUser("both", SecuredServer.Password));
-        await using CallConnection root = await OpenAsync(Credential.OfUser("root", SecuredServer.Password));
+        await using CallConnection both = await OpenAsync(SecuredServer.LoginOf("both"));
+        await using CallConnection root = await OpenAsync(SecuredServer.LoginOf("root"));
 
         Assert.Equal(ReplyStatus.Rejected, (await CallAsync(both, CallMethod.Write, promote)).Status);
         Assert.Equal(ReplyStatus.Rejected, (await CallAsync(both, CallMethod.Read, list)).Status);

@@ -83,7 +83,7 @@ public sealed class LoginTests : IAsyncLifetime
     public async Task A_user_that_is_removed_while_it_is_connected_is_refused_at_its_next_call_and_cut_off()
     {
         await _cluster.SetAsync("ada", "read", "write");
-        await using CallConnection connection = await OpenAsync(Credential.OfUser("ada", SecuredServer.Password));
+        await using CallConnection connection = await OpenAsync(SecuredServer.LoginOf("ada"));
         Assert.Equal(ReplyStatus.Done, (await DescribeAsync(connection)).Status);
 
         await _cluster.ChangeAsync(static list => new AccountChange.Remove(list.Revision, "ada"));
@@ -91,7 +91,7 @@ public sealed class LoginTests : IAsyncLifetime
 
         _cluster.First.Server.Node.JudgeAgain();
         await Assert.ThrowsAnyAsync<CallException>(async () => await DescribeAsync(connection));
-        HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(async () => await OpenAsync(Credential.OfUser("ada", SecuredServer.Password)));
+        HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(async () => await OpenAsync(SecuredServer.LoginOf("ada")));
         Assert.Equal(RefusalCode.Unauthorized, refused.Refusal.Code);
     }
 
@@ -100,7 +100,7 @@ public sealed class LoginTests : IAsyncLifetime
     {
         await _cluster.SetAsync("root", "admin");
         GraftNode node = _cluster.First.Server.Node;
-        Credential?[] wrong = [null, Credential.OfSecret(new string('x', 40)), Credential.OfUser("root", SecuredServer.Password)];
+        Credential?[] wrong = [null, Credential.OfSecret(new string('x', 40)), SecuredServer.LoginOf("root")];
 
         foreach (Credential? credential in wrong)
         {
@@ -173,7 +173,7 @@ public sealed class LoginTests : IAsyncLifetime
     {
         await _cluster.SetAsync("ada", "write:t", "read:t");
         string token = await _cluster.AddTokenAsync("ada");
-        foreach (Credential credential in new[] { Credential.OfUser("ada", SecuredServer.Password), Credential.OfToken(token) })
+        foreach (Credential credential in new[] { SecuredServer.LoginOf("ada"), Credential.OfToken(token) })
         {
             await using GraftClient client = ClientOf(credential);
             WriteResult refused = await client.WriteAsync(SqlWire.Encode(new SqlRequest([new SqlStatement("CREATE TABLE t(a)")])), default, Over);
@@ -200,7 +200,7 @@ public sealed class LoginTests : IAsyncLifetime
         string first = await Client.AskAsync(HttpMethod.Post, "/db/execute", Insert, headers: [SecuredServer.Basic("ada"), key]);
         string again = await Client.AskAsync(HttpMethod.Post, "/db/execute", Insert, headers: [SecuredServer.Basic("ada"), key]);
         string other = await Client.AskAsync(HttpMethod.Post, "/db/execute", """["SELECT 1"]""", headers: [SecuredServer.Basic("bob"), key]);
-        await using CallConnection connection = await OpenAsync(Credential.OfUser("bob", SecuredServer.Password));
+        await using CallConnection connection = await OpenAsync(SecuredServer.LoginOf("bob"));
         byte[] fence = new WriteCall(WriteForm.Fence, new WriteOptions { Session = session, Sequence = 1 }, default).Encode();
         CallReply fenced = await connection.CallAsync(CallMethod.Write, GraftNode.DefaultGroup, fence, TimeSpan.FromSeconds(10), Over);
 
@@ -234,14 +234,12 @@ public sealed class LoginTests : IAsyncLifetime
             Assert.Equal(401, await StatusAsync(SecuredServer.Basic("ada", "the old one")));
         }
 
-        long began = TimeProvider.System.GetTimestamp();
         Assert.Equal(200, await StatusAsync(SecuredServer.Basic("ada")));
         Assert.Equal(200, await StatusAsync(SecuredServer.Basic("bob")));
-        await using CallConnection user = await OpenAsync(Credential.OfUser("ada", SecuredServer.Password));
+        await using CallConnection user = await OpenAsync(SecuredServer.LoginOf("ada"));
         await using CallConnection node = await OpenAsync(Credential.OfSecret(_cluster.Secret));
 
-        // 600 failures would have each of the first two wait as long as anybody does.
-        Assert.InRange(TimeProvider.System.GetElapsedTime(began), TimeSpan.Zero, LoginBrake.WaitMax * 2);
+        Assert.False(IsSlowed());
     }
 
     [Fact]
@@ -253,8 +251,10 @@ public sealed class LoginTests : IAsyncLifetime
             Assert.Equal(401, await StatusAsync(SecuredServer.Basic("ada", $"guess {i}")));
         }
 
+        Assert.True(IsSlowed());
+
         // The clients' protocol counts with HTTP.
-        await using CallConnection connection = await OpenAsync(Credential.OfUser("ada", SecuredServer.Password));
+        await using CallConnection connection = await OpenAsync(SecuredServer.LoginOf("ada"));
         Assert.Equal(200, await StatusAsync(SecuredServer.Basic("ada")));
     }
 
@@ -306,6 +306,10 @@ public sealed class LoginTests : IAsyncLifetime
 
         await Assert.ThrowsAsync<ArgumentException>(() => SqliteServer.StartAsync(configure: options => options.SecretFile = path));
     }
+
+    // The node says so when the first login has to wait.
+    private bool IsSlowed() =>
+        _cluster.Log.Lines.Any(static line => line.Text.EndsWith("have to wait.", StringComparison.Ordinal));
 
     private GraftClient ClientOf(Credential credential) => new(new ClientOptions { Seeds = [_cluster.First.Server.Address], Credential = credential });
 

@@ -1,6 +1,8 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Graft.Network;
 using Graft.Sqlite;
+using Microsoft.Extensions.Logging;
 
 namespace Graft.Server.Tests;
 
@@ -11,6 +13,7 @@ public sealed class SecuredServer : IAsyncLifetime
 
     // Its tenth of a second once for all of them.
     private static readonly Verifier Hashed = Verifier.OfPassword(Password);
+    private static readonly ConcurrentDictionary<string, Credential> Logins = new(StringComparer.Ordinal);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("graft-secret-").FullName;
     private readonly List<SqliteServer> _servers = [];
@@ -20,6 +23,8 @@ public sealed class SecuredServer : IAsyncLifetime
     internal string SecretFile => Path.Combine(_directory, "secret");
 
     internal SqliteServer First => _servers[0];
+
+    internal KeptLog Log { get; } = new() { Least = LogLevel.Warning };
 
     public async ValueTask InitializeAsync()
     {
@@ -41,7 +46,7 @@ public sealed class SecuredServer : IAsyncLifetime
     {
         SqliteServer server = await SqliteServer.StartAsync(_servers.FirstOrDefault(), configure: options =>
         {
-            options.SecretFile = SecretFile;
+            (options.SecretFile, options.LoggerFactory) = (SecretFile, Log);
             TestServer.BeCalm(options);
 
             // Who joins behind a snapshot gets that, and not the log from its beginning.
@@ -73,6 +78,15 @@ public sealed class SecuredServer : IAsyncLifetime
         {
             await server.Server.Node.Group().WaitAsync(ReadConsistency.AtLeast(written.Index), default, TestContext.Current.CancellationToken);
         }
+    }
+
+    /// <summary>The login of a user, with its password hashed already.</summary>
+    /// <remarks>A hello has five seconds. On a busy machine the hash alone can take longer.</remarks>
+    internal static Credential LoginOf(string user)
+    {
+        Credential login = Logins.GetOrAdd(user, static name => Credential.OfUser(name, Password));
+        login.KeysFor(Hashed.Salt.ToArray(), Hashed.Iterations);
+        return login;
     }
 
     internal static (string, string) Basic(string user, string password = Password) =>

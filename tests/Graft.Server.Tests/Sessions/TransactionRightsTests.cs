@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Graft.Client;
-using Graft.Network;
 using Graft.Sqlite;
 
 namespace Graft.Server.Tests;
@@ -90,7 +89,7 @@ public sealed class TransactionRightsTests(SecuredServer cluster) : IClassFixtur
         await using var client = new GraftClient(new ClientOptions
         {
             Seeds = [cluster.First.Server.Address],
-            Credential = Credential.OfUser("ada", SecuredServer.Password),
+            Credential = SecuredServer.LoginOf("ada"),
         });
         await using SqlTransaction transaction = await SqlTransaction.BeginAsync(
             (query, consistency, cancellation) => client.QueryAsync(query, consistency, default, cancellation),
