@@ -72,6 +72,12 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
                 // Another node leads now. Of the attempt before, it says nothing.
                 last = passing;
             }
+            catch (RejectedException) when (unknown is not null)
+            {
+                // Only this attempt was refused, such as for a full disk. The one before may have taken effect.
+                _session.LeaveUnresolved(numbered.Session, numbered.Sequence);
+                throw unknown;
+            }
             catch (OperationCanceledException)
             {
                 _session.LeaveUnresolved(numbered.Session, numbered.Sequence);
