@@ -6,12 +6,19 @@ namespace Graft.Server;
 /// <summary>The real one.</summary>
 internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
 {
+    private readonly PlainInserts _inserts = new(database);
+
     public SqliteStateMachine? Machine => database.Machine;
 
     public int RequestBytesMax => database.RequestBytesMax;
 
     public ValueTask<SqlWritten> ExecuteAsync(SqlRequest request, WriteOptions options, CancellationToken cancellation)
     {
+        if (_inserts.Takes(request, options))
+        {
+            return ExecuteBesideAsync(request, options, cancellation);
+        }
+
         ValueTask<SqlWritten> begun;
         using (InlineWork.GatherIfServing())
         {
@@ -22,7 +29,10 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
     }
 
     public ValueTask<SqlWritten> ExecuteOnceAsync(SqlRequest request, CancellationToken cancellation) =>
-        database.ExecuteOnceAsync(request, default, cancellation);
+        _inserts.Takes(request, default)
+            ? _inserts.ExecuteAsync(
+                request, default, left => database.ExecuteOnceAsync(request, left, cancellation), cancellation)
+            : database.ExecuteOnceAsync(request, default, cancellation);
 
     public ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation)
     {
@@ -86,4 +96,13 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
 
     public ValueTask DumpAsync(Stream target, IReadOnlyCollection<string> tables, CancellationToken cancellation) =>
         database.Machine.DumpAsync(target, tables, cancellation);
+
+    // A method of its own, so that other writes allocate no closure.
+    private ValueTask<SqlWritten> ExecuteBesideAsync(
+        SqlRequest request, WriteOptions options, CancellationToken cancellation) =>
+        _inserts.ExecuteAsync(
+            request,
+            options.Timeout,
+            left => database.ExecuteAsync(request, options with { Timeout = left }, cancellation),
+            cancellation);
 }

@@ -19,6 +19,7 @@ internal sealed class OpenDatabase : IDisposable
         (Session, Readers, Forks, Loads) = (session, readers, forks, loads);
         Foreseen = session.Rules.ReadsAsSqlite ? null : new ForeseenCosts();
         Batch = new BatchTransaction(session, agreement, accounts, loads, succession, costly, damage);
+        session.Hooks.OpenIds = Batch.Ids;
         agreement.Read(session.Connection);
         accounts.Read(session.Connection);
     }

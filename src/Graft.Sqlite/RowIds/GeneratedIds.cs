@@ -14,13 +14,21 @@ internal sealed class GeneratedIds
     private const int DistanceMin = 256;
     private const int DistanceMax = 1 << 16;
 
+    // A rowid that is farther away was named by its statement, which may have been undone.
+    private const int FollowedMax = 1 << 20;
+
     // The distance grows if of so many transactions one fails nevertheless, once enough have begun with it.
     private const int MissedShare = 8;
     private const int BegunMin = 32;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Table> _tables = new(StringComparer.Ordinal);
+    private readonly AppliedIds _applied = new();
+    private long _begun;
     private int _open;
+
+    /// <summary>Some transaction is open, or is being committed.</summary>
+    internal bool HasOpen => Volatile.Read(ref _open) > 0;
 
     /// <summary>A transaction begins. Dispose of its share once it's known how it ended.</summary>
     /// <param name="seed">Its chance.</param>
@@ -29,7 +37,7 @@ internal sealed class GeneratedIds
         lock (_gate)
         {
             _open++;
-            return new IdShare(this, seed);
+            return new IdShare(this, seed, ++_begun);
         }
     }
 
@@ -57,6 +65,39 @@ internal sealed class GeneratedIds
         }
     }
 
+    /// <summary>An entry of the log has inserted a row.</summary>
+    internal void NoteApplied(ReadOnlySpan<byte> table, long rowId)
+    {
+        if (!HasOpen || rowId >= long.MaxValue - IdShare.Room)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            _applied.Note(table, rowId, _begun);
+        }
+    }
+
+    /// <summary>The folded names of the tables in which a plain insert may take the rowid of a transaction.</summary>
+    /// <returns>Null if there's none.</returns>
+    internal List<string>? FindContested()
+    {
+        List<string>? contested = null;
+        lock (_gate)
+        {
+            foreach ((string name, Table known) in _tables)
+            {
+                if (known.Wary == 0 && IsAheadOfLog(name, known))
+                {
+                    (contested ??= []).Add(NameText.Fold(name));
+                }
+            }
+        }
+
+        return contested;
+    }
+
     internal long Next(IdShare share, string table, long highest)
     {
         lock (_gate)
@@ -68,8 +109,16 @@ internal sealed class GeneratedIds
                 floor = other == share ? floor : Math.Max(floor, last);
             }
 
+            // A transaction that keeps a distance goes on where it is.
+            bool isFirst = !known.Open.ContainsKey(share);
+            long applied = _applied.HighestSince(table, share.Number);
+            if ((isFirst || known.Wary == 0) && applied > floor && applied - floor <= FollowedMax)
+            {
+                floor = applied;
+            }
+
             // Plain writes take the rowids right behind the highest, at any time.
-            if (known.Wary > 0 && !known.Open.ContainsKey(share))
+            if (known.Wary > 0 && isFirst)
             {
                 floor += share.Draw(known.Distance);
                 known.Wary--;
@@ -92,11 +141,11 @@ internal sealed class GeneratedIds
                 {
                     known.Ended = Math.Max(known.Ended, last);
                 }
-
             }
 
             if (_open == 0)
             {
+                _applied.Clear();
                 foreach ((string name, Table known) in _tables)
                 {
                     known.Ended = 0;
@@ -107,6 +156,19 @@ internal sealed class GeneratedIds
                 }
             }
         }
+    }
+
+    private bool IsAheadOfLog(string name, Table known)
+    {
+        foreach ((IdShare share, long last) in known.Open)
+        {
+            if (last > _applied.HighestSince(name, share.Number))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private Table Of(string name)

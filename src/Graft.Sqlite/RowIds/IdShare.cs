@@ -10,7 +10,11 @@ internal sealed class IdShare : IRowIds
     private EntryRandom _random;
     private bool _isOver;
 
-    internal IdShare(GeneratedIds all, ulong seed) => (_all, _random) = (all, new EntryRandom(seed));
+    internal IdShare(GeneratedIds all, ulong seed, long number) =>
+        (_all, _random, Number) = (all, new EntryRandom(seed), number);
+
+    /// <summary>Counts the transactions of this node in the order of their beginnings, from 1.</summary>
+    internal long Number { get; }
 
     /// <summary>The transaction has ended, and the database that others begin with has what it has written.</summary>
     public void Dispose()

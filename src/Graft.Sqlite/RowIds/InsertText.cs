@@ -28,7 +28,7 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
         {
             ReadOnlySpan<byte> rest = sql[at..];
             _tokens.Read(rest);
-            bool isInsert = _tokens.Is(rest, 0, "INSERT"u8) || _tokens.Is(rest, 0, "REPLACE"u8);
+            bool isInsert = IsInsert(rest);
             if (!isInsert && _tokens.Count > 0 && !KeepsSchema(rest))
             {
                 // What follows may find other tables than there are now.
@@ -59,14 +59,41 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
         return written.Written.ToArray();
     }
 
+    /// <summary>The folded names of the tables that a text inserts into.</summary>
+    /// <returns>Null if the text has other statements than INSERT, REPLACE, UPDATE and DELETE.</returns>
+    internal static List<string>? FindTables(ReadOnlySpan<byte> sql)
+    {
+        var text = new InsertText(static _ => null);
+        SqlTokens tokens = text._tokens;
+        List<string> tables = [];
+        for (int at = 0; at < sql.Length; at += tokens.Length)
+        {
+            ReadOnlySpan<byte> rest = sql[at..];
+            tokens.Read(rest);
+            if (text.IsInsert(rest) && text.ReadTable(rest, out _) is { } table)
+            {
+                tables.Add(table);
+            }
+            else if (tokens.Count > 0 && !tokens.Is(rest, 0, "UPDATE"u8) && !tokens.Is(rest, 0, "DELETE"u8))
+            {
+                return null;
+            }
+        }
+
+        return tables;
+    }
+
+    private bool IsInsert(ReadOnlySpan<byte> sql) => _tokens.Is(sql, 0, "INSERT"u8) || _tokens.Is(sql, 0, "REPLACE"u8);
+
     private bool KeepsSchema(ReadOnlySpan<byte> sql) =>
         _tokens.Is(sql, 0, "SELECT"u8) || _tokens.Is(sql, 0, "UPDATE"u8) || _tokens.Is(sql, 0, "DELETE"u8)
         || _tokens.Is(sql, 0, "WITH"u8) || _tokens.Is(sql, 0, "VALUES"u8)
         || _tokens.Is(sql, 0, "SAVEPOINT"u8) || _tokens.Is(sql, 0, "RELEASE"u8);
 
-    private bool TryWrite(ReadOnlySpan<byte> sql)
+    // The folded name behind INSERT INTO, and the token that follows it. Null if it's no table of the database.
+    private string? ReadTable(ReadOnlySpan<byte> sql, out int next)
     {
-        int next = 1;
+        next = 1;
         if (_tokens.Is(sql, 0, "INSERT"u8) && _tokens.Is(sql, 1, "OR"u8))
         {
             next += 2;
@@ -74,7 +101,7 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
 
         if (!_tokens.Is(sql, next, "INTO"u8) || ReadName(sql, next + 1) is not { } name)
         {
-            return false;
+            return null;
         }
 
         next += 2;
@@ -82,10 +109,20 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
         {
             if (NameText.Fold(name) != "main" || ReadName(sql, next + 1) is not { } inMain)
             {
-                return false;
+                return null;
             }
 
             (name, next) = (inMain, next + 2);
+        }
+
+        return NameText.Fold(name);
+    }
+
+    private bool TryWrite(ReadOnlySpan<byte> sql)
+    {
+        if (ReadTable(sql, out int next) is not { } name)
+        {
+            return false;
         }
 
         if (_tokens.Is(sql, next, "AS"u8))
@@ -94,7 +131,7 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
         }
 
         // Whether SQLite looks for the collations of a row, which may be unknown, can depend on the other values.
-        if (find(NameText.Fold(name)) is not { } table || table.Columns.Count >= ColumnsMax
+        if (find(name) is not { } table || table.Columns.Count >= ColumnsMax
             || (table.HasKeyToItself && (table.Replaces || Has(sql, 0, "REPLACE"u8)))
             || Has(sql, next, "COLLATE"u8))
         {

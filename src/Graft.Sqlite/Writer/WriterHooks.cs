@@ -53,6 +53,9 @@ internal sealed unsafe class WriterHooks : IDisposable
     /// <summary>What gives rowids to the rows of transactions; null if the rules know of none.</summary>
     internal IdSource? Ids { get; set; }
 
+    /// <summary>Told of each row that is inserted; null on a connection that applies no entries.</summary>
+    internal GeneratedIds? OpenIds { get; set; }
+
     /// <summary>A function of ours runs a statement within another one. It isn't counted.</summary>
     internal bool IsAside { get; set; }
 
@@ -255,6 +258,7 @@ internal sealed unsafe class WriterHooks : IDisposable
         {
             Of(argument).Pieces.Note(SqliteLibrary.Span(table), rowId);
             Of(argument).Merges.Note(SqliteLibrary.Span(table));
+            Of(argument).OpenIds?.NoteApplied(SqliteLibrary.Span(table), rowId);
         }
 
         if (operation == (int)AuthorizerAction.Insert && Of(argument).Ids is { IsChoosing: true } ids)
