@@ -75,7 +75,15 @@ public sealed partial class NodeWorld
         }
 
         StartAgain(node, node.Lives);
-        await UntilAsync(() => node.Running is not null && HasLeader() && HasConvergedInAll(), $"{node.Name} has all again");
+        if (!isRemovedFirst && node.Kind == MemberKind.Witness)
+        {
+            // It may find out only at its start that its directory is of no use.
+            await UntilAsync(() => node.Id is null || IsWhole(), $"{node.Name} has all again, or a new disk");
+            isRemovedFirst = node.Id is null;
+            await (isRemovedFirst ? RemoveLostAsync(before) : Task.CompletedTask);
+        }
+
+        await UntilAsync(IsWhole, $"{node.Name} has all again");
         _history.Require(!isOutdated || node.Id != before, $"a node refuses a directory that is an older copy: {node.Name}");
         if (node.Id != before && !isRemovedFirst)
         {
@@ -92,6 +100,8 @@ public sealed partial class NodeWorld
         node.HasRotted = false;
         Note(node.Name, "is whole again");
         Mark(NodeMark.LossHealed);
+
+        bool IsWhole() => node.Running is not null && HasLeader() && HasConvergedInAll();
     }
 
     private void Damage(SimulatedNode node, NodeLoss loss)

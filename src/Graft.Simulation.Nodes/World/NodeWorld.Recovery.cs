@@ -65,6 +65,9 @@ public sealed partial class NodeWorld
         CallAgain(clients);
         await DelayAsync(time);
         _callers.AreDone = true;
+
+        // A call that was just started isn't counted as open yet. It must not last into the recovery.
+        await DelayAsync(TimeSpan.FromSeconds(1));
         await UntilAsync(() => _callers.Open.Count == 0, "all calls have ended");
     }
 }

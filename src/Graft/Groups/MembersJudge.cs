@@ -209,7 +209,8 @@ internal sealed class MembersJudge(MembersView view, MembersRequest request)
         MembershipRefusal.NotVoter => $"{Culprit(edit => edit.Verb == MembershipVerb.Demote && !view.Membership.IsVoter(edit.Node))} doesn't vote; only a voter can be demoted",
         MembershipRefusal.NotCaughtUp => $"{DescribeSlow()}, and a quorum with it in might not be able to commit; wait until it has caught up",
         MembershipRefusal.NoVoterLeft => "no voter that stores payloads would be left; add another one first",
-        MembershipRefusal.TooManyWitnesses => "witnesses alone would make a quorum, and a commit might be stored nowhere; add voters that store payloads",
+        MembershipRefusal.TooManyWitnesses => "witnesses alone would make a quorum, and a commit might be stored "
+            + "nowhere; add voters that store payloads, or first remove a witness that is lost",
         MembershipRefusal.TooManyMembers => $"there would be more than {Membership.MembersMax} members",
         MembershipRefusal.NoAddress => $"nobody has said where {FirstWithoutAddress()} is; give its address with the change, or start it so that it joins by itself",
         MembershipRefusal.QuorumUnreachable => $"{DescribeAnswering(next)}, so it might never be done; bring them back first, or use force",
