@@ -8,10 +8,14 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
     // Enough to show progress to whoever waits behind it, and to use the disk well.
     private const int Step = 1 << 20;
 
+    // Linux makes a folio of its page cache as large as the write that fills it. For each later write and flush, ext4
+    // goes through all blocks of that folio (fs/ext4/inode.c: ext4_block_write_begin, mpage_process_page_bufs).
+    private const int WriteBytesMax = 64 << 10;
+
     private const string Prefix = "spare-";
 
     // Nobody writes to them, and one set does for all logs of a process.
-    private static readonly byte[] Zeros = GC.AllocateArray<byte>(Step, pinned: true);
+    private static readonly byte[] Zeros = GC.AllocateArray<byte>(WriteBytesMax, pinned: true);
 
     private readonly Queue<string> _ready = new();
     private (string Path, IDiskFile File, long Zeroed)? _growing;
@@ -183,7 +187,11 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
 
         (string name, IDiskFile file, long zeroed) = _growing.Value;
         int count = (int)Math.Min(Step, segmentBytes - zeroed);
-        file.Write(Zeros.AsSpan(0, count), zeroed);
+        for (int at = 0; at < count; at += WriteBytesMax)
+        {
+            file.Write(Zeros.AsSpan(0, Math.Min(WriteBytesMax, count - at)), zeroed + at);
+        }
+
         file.Flush();
         _growing = (name, file, zeroed + count);
         if (zeroed + count == segmentBytes)
