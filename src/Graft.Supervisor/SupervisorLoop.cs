@@ -70,6 +70,8 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     /// <summary>Runs the program until none of its processes lives. Returns its exit code.</summary>
     internal int Run()
     {
+        // The program waits for this thread. Its processes are started by another one, and don't inherit this.
+        TimeSlice.Shorten();
         _node.SendHello(
             _run,
             [
@@ -127,6 +129,11 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             }
         }
 
+        if ((files[1].Found & ~Writable) != 0)
+        {
+            _node.Receive();
+        }
+
         if (files[2].Found != 0)
         {
             ulong count;
@@ -136,7 +143,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
 
     private void ReadNode()
     {
-        while (_node.TryReceive(out MessageHeader message))
+        while (_node.TryTake(out MessageHeader message))
         {
             bool isYes = message.Flags == MessageHeader.Yes;
             switch ((NodeMessage)message.Kind)

@@ -12,6 +12,10 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
     private readonly Lock _gate = new();
     private readonly byte[] _header = new byte[MessageHeader.Size];
 
+    // A commit of a few pages comes with its header by one call.
+    private readonly byte[] _buffer = new byte[32 << 10];
+    private Memory<byte> _unread;
+
     // The thread that reads a commit also brings it into the log.
     private readonly Stream _received =
         SocketNetwork.TryOpen(socket, static () => true) ?? new NetworkStream(socket, ownsSocket: true);
@@ -107,13 +111,25 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
         {
             while (to.Length > 0)
             {
-                int received = await _received.ReadAsync(to);
-                if (received == 0)
+                int count;
+                if (_unread.IsEmpty && to.Length >= _buffer.Length)
+                {
+                    count = await _received.ReadAsync(to);
+                }
+                else
+                {
+                    _unread = _unread.IsEmpty ? _buffer.AsMemory(0, await _received.ReadAsync(_buffer)) : _unread;
+                    count = Math.Min(_unread.Length, to.Length);
+                    _unread[..count].CopyTo(to);
+                    _unread = _unread[count..];
+                }
+
+                if (count == 0)
                 {
                     return false;
                 }
 
-                to = to[received..];
+                to = to[count..];
             }
 
             return true;

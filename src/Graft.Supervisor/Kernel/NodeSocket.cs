@@ -93,14 +93,22 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         }
     }
 
-    /// <summary>The next message of the node. They're all headers without a body.</summary>
-    internal bool TryReceive(out MessageHeader message)
+    /// <summary>Takes what the node has sent. To be called when the socket is readable, or has ended.</summary>
+    internal void Receive()
     {
-        if (_received < MessageHeader.Size)
+        Span<int> files = stackalloc int[1];
+        nint received = PassedFiles.Receive(File, _input.AsSpan(_received), files, DoNotWait);
+        IsClosed |= received == 0 || (received < 0 && Linux.Error is not (Linux.TryAgain or Linux.Interrupted));
+        _received += (int)Math.Max(0, received);
+        if (files[0] >= 0)
         {
-            Receive();
+            _connections.Enqueue(new Socket(new SafeSocketHandle(files[0], ownsHandle: true)));
         }
+    }
 
+    /// <summary>The next message that was received. They're all headers without a body.</summary>
+    internal bool TryTake(out MessageHeader message)
+    {
         if (_received < MessageHeader.Size)
         {
             message = default;
@@ -176,17 +184,5 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         }
 
         return hasRoom;
-    }
-
-    private void Receive()
-    {
-        Span<int> files = stackalloc int[1];
-        nint received = PassedFiles.Receive(File, _input.AsSpan(_received), files, DoNotWait);
-        IsClosed |= received == 0 || (received < 0 && Linux.Error is not (Linux.TryAgain or Linux.Interrupted));
-        _received += (int)Math.Max(0, received);
-        if (files[0] >= 0)
-        {
-            _connections.Enqueue(new Socket(new SafeSocketHandle(files[0], ownsHandle: true)));
-        }
     }
 }

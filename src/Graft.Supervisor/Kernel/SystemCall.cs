@@ -46,6 +46,8 @@ internal enum SystemCall
     Event = 290,
     Limit = 302,
     ReadMemory = 310,
+    SetScheduling = 314,
+    GetScheduling = 315,
     RenameAt2 = 316,
     Filter = 317,
     RingSetup = 425,
