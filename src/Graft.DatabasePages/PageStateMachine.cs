@@ -22,6 +22,8 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     /// <inheritdoc/>
     public LogIndex Durable => _store?.Durable ?? LogIndex.Zero;
 
+    bool IDiskStateMachine.IsUnreadOnFollowers => true;
+
     /// <inheritdoc cref="PageStore.IsGivenUp"/>
     internal bool IsGivenUp => _store is { IsGivenUp: true };
 

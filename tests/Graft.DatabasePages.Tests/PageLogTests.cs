@@ -48,6 +48,44 @@ public sealed class PageLogTests
         });
 
     [Fact]
+    public void A_follower_applies_commits_together_unless_somebody_waits_for_them() => Play(
+        static async (world, log, _) =>
+        {
+            await world.StartThreeAsync();
+            PageRun run = await log("a").BeginRunAsync(world.Nodes["a"].Group().Leadership);
+            (GraftGroup leader, GraftGroup follower) = (world.Nodes["a"].Group(), world.Nodes["b"].Group());
+            byte[] page = Transaction.DrawFirstPage(new SeededRandom(1), 1);
+            ulong number = 0;
+            await Task.Delay(TimeSpan.FromSeconds(1), world.World.Time, CancellationToken.None);
+            LogIndex before = follower.Applied;
+
+            await CommitAsync(3);
+            Assert.Equal(before, follower.Applied);
+            await CommitAsync(ApplyDelay.EntriesMax);
+            Assert.InRange(follower.Applied.Value - before.Value, (ulong)ApplyDelay.EntriesMax, number - 1);
+
+            long asked = world.World.Time.GetTimestamp();
+            await follower.WaitAsync(ReadConsistency.Linearizable, default, default);
+            Assert.Equal(leader.Applied, follower.Applied);
+            Assert.InRange(world.World.Time.GetElapsedTime(asked), TimeSpan.Zero, ApplyDelay.Longest / 2);
+
+            // The second one tells the follower that the first one is committed.
+            before = follower.Applied;
+            await CommitAsync(2);
+            await Task.Delay(ApplyDelay.Longest * 1.2, world.World.Time, CancellationToken.None);
+            Assert.True(follower.Applied > before);
+
+            async Task CommitAsync(int count)
+            {
+                for (int i = 0; i < count; i++)
+                {
+                    PageCommit commit = run.Begin(Name, ++number, Transaction.PageSize, 1);
+                    Assert.Equal(PageOutcome.Done, await commit.SendAsync((uint[])[1], page, isLast: true));
+                }
+            }
+        });
+
+    [Fact]
     public void The_log_of_a_small_file_stays_short_however_often_its_pages_are_written() => Play(
         static async (world, log, _) =>
         {

@@ -102,6 +102,8 @@ internal sealed class Journal : IDisposable
     {
         long bytes = CountUnwritten();
         _pieces.Insert(0, _kept.WrittenMemory);
+
+        // The bytes stay where they are until more are kept.
         _kept.ResetWrittenCount();
         _pieces.RemoveAll(static piece => piece.IsEmpty);
         File.Write(CollectionsMarshal.AsSpan(_pieces), Length);

@@ -21,6 +21,8 @@ internal sealed class TestedDiskMachine(Subject subject, CommandHistory history,
 
     public bool QueriesRunBeside => machine.QueriesRunBeside;
 
+    bool IDiskStateMachine.IsUnreadOnFollowers => machine.IsUnreadOnFollowers;
+
     public async ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
     {
         IReadOnlyList<StateRow> rows = await machine.OpenAsync(context);

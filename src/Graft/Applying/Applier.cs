@@ -65,6 +65,9 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     /// <inheritdoc cref="IDiskStateMachine.FollowsClock"/>
     internal bool FollowsClock => _disk is { FollowsClock: true };
 
+    /// <summary>Lets entries gather before they are submitted; null if none may wait.</summary>
+    internal ApplyDelay? Delay => _disk is { IsUnreadOnFollowers: true } ? _queue.Delay : null;
+
     /// <summary>Whether the state machine has no room for more.</summary>
     internal bool IsDiskFull => _disk is { IsDiskFull: true };
 

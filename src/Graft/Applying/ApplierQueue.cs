@@ -28,6 +28,9 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     /// <summary>How many reads may.</summary>
     internal int ReadsMax { get; set; } = 10_000;
 
+    /// <summary>Says when committed entries may come here. In the group's turn.</summary>
+    internal ApplyDelay Delay { get; } = new();
+
     /// <summary>Whether the group has ended.</summary>
     internal bool IsStopping => Volatile.Read(ref _isStopping);
 

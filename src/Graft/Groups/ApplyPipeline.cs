@@ -76,6 +76,9 @@ internal sealed class ApplyPipeline
     /// <inheritdoc cref="IDiskStateMachine.FollowsClock"/>
     internal bool FollowsClock => _applier.FollowsClock;
 
+    /// <inheritdoc cref="ApplyDelay.NextLook"/>
+    internal Instant NextLook => _applier.Delay?.NextLook ?? Instant.Never;
+
     /// <summary>Why nothing is applied any more; null while entries are.</summary>
     internal ApplyHaltedException? Halted { get; private set; }
 
@@ -223,8 +226,17 @@ internal sealed class ApplyPipeline
 
     /// <summary>Gives committed entries to the state machine, as many as it can have at once.</summary>
     /// <param name="last">The last one that it may have.</param>
-    internal void Submit(LogIndex last)
+    /// <param name="isAwaited">Whether a read waits for some of them.</param>
+    /// <param name="now">The present.</param>
+    internal void Submit(LogIndex last, bool isAwaited, Instant now)
     {
+        if (_applier.Delay is { } delay)
+        {
+            // A node that joins becomes a voter only once its state has caught up.
+            bool mayWait = !isAwaited && _core.Role == Role.Follower && _core.Membership.IsVoter(_core.Id);
+            last = delay.Limit(last, mayWait, now);
+        }
+
         while (Submitted < last && WorksSubmitted - WorksDone < WorksUnderWay && !_isReplaying
             && (!IsRestoring || Planted.AppliesDuringRestore)
             && (Halted is null || RebuildsThrough != LogIndex.Zero))

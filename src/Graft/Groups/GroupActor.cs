@@ -275,7 +275,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             _snapshots.BeginIfAwaited();
         }
 
-        _apply.Submit(_poison.LastAppliable);
+        _apply.Submit(_poison.LastAppliable, isAwaited: _reads.Waiting > 0, now);
         _snapshots.ConsiderGap(now);
         _comparison.Consider(now);
         _rest.FollowCore();
@@ -383,7 +383,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         ReadOnlySpan<Instant> next =
         [
             _core.NextDeadline, _writes.NextDeadline, _reads.NextDeadline, _log.NextLook(now), _comparison.NextLook,
-            _snapshots.NextLook(now),
+            _snapshots.NextLook(now), _apply.NextLook,
             _leadership.NextLook, _leadership.Deferral.NextLook, _leadership.Outage.NextLook, _poison.NextLook,
         ];
         Instant deadline = Instant.Never;

@@ -74,6 +74,12 @@ public interface IDiskStateMachine : IStateMachine
     /// </summary>
     internal bool FollowsClock => false;
 
+    /// <summary>
+    /// Whether the state is seldom read on followers. They let entries gather then. Asked from any thread: answer at
+    /// once.
+    /// </summary>
+    internal bool IsUnreadOnFollowers => false;
+
     /// <summary>Whether a command needs a transaction of its own. What it answers depends on the command alone.</summary>
     /// <param name="command">The command.</param>
     bool StandsAlone(ReadOnlyMemory<byte> command) => false;

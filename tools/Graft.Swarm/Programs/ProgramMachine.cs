@@ -14,6 +14,8 @@ internal sealed class ProgramMachine(PageStateMachine machine) : IDiskStateMachi
 
     public LogIndex Durable => machine.Durable;
 
+    bool IDiskStateMachine.IsUnreadOnFollowers => ((IDiskStateMachine)machine).IsUnreadOnFollowers;
+
     internal bool IsGivenUp => machine.IsGivenUp;
 
     public ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context) => machine.OpenAsync(context);
