@@ -229,7 +229,17 @@ internal sealed class Acceptor
     private async Task<(Hello, HelloRefusal?, byte[])> ProveAsync(
         IConnection connection, FrameReader reader, Hello hello, byte[] said, Login login, ILogins logins)
     {
-        if (await logins.FindAsync(login, connection.RemoteName, _endpoint.Stopping) is not { } verifier)
+        Verifier? verifier;
+        try
+        {
+            verifier = await logins.FindAsync(login, connection.RemoteName, _endpoint.Stopping);
+        }
+        catch (OverloadedException early)
+        {
+            return (hello, new HelloRefusal(RefusalCode.NotReady, 0, 0, early.Message), []);
+        }
+
+        if (verifier is null)
         {
             return (
                 hello,

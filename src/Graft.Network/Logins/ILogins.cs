@@ -17,6 +17,7 @@ public interface ILogins
     /// <param name="remote">Where from, as <see cref="IConnection.RemoteName"/>.</param>
     /// <param name="cancellation">This side ends.</param>
     /// <returns>Null if too many others wait already; it's turned away as too early then.</returns>
+    /// <exception cref="OverloadedException">Logins can't be judged yet. The caller is told to try again.</exception>
     ValueTask<Verifier?> FindAsync(Login login, string remote, CancellationToken cancellation) => ValueTask.FromResult(Find(login, remote));
 
     /// <summary>Told how an attempt has ended.</summary>

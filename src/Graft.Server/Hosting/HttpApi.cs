@@ -200,6 +200,7 @@ internal sealed class HttpApi : IAsyncDisposable
         if (context.WebSockets.IsWebSocketRequest)
         {
             // libSQL's clients connect to the address as it was given to them, whatever its path is.
+            _logins.ExpectAccounts();
             await _sockets.ServeAsync(exchange);
             return;
         }

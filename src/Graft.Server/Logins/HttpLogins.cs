@@ -46,12 +46,17 @@ internal sealed class HttpLogins(LoginDesk desk, PageLogins? pages = null)
     /// <summary>Finds out who it is.</summary>
     /// <returns>Null if it isn't said, or wrong.</returns>
     /// <exception cref="RequestRefusedException">Too many attempts with the same name wait that come from there.</exception>
+    /// <exception cref="OverloadedException">The node hasn't read its accounts yet.</exception>
     internal ValueTask<Caller?> IdentifyAsync(HttpContext context)
     {
         string? header = context.Request.Headers.Authorization;
+
+        // Asked first, since the accounts may be read while the cookie is looked at.
+        bool isStarting = !desk.KnowsAccounts();
         if (header is null && !desk.IsOpen)
         {
-            return ValueTask.FromResult(pages?.Identify(context.Request)?.Caller);
+            Caller? ofCookie = pages?.Identify(context.Request)?.Caller;
+            return ofCookie is null && isStarting ? throw LoginDesk.Starting() : ValueTask.FromResult(ofCookie);
         }
 
         bool isLogin = AuthenticationHeaderValue.TryParse(header, out AuthenticationHeaderValue? said);
@@ -71,12 +76,20 @@ internal sealed class HttpLogins(LoginDesk desk, PageLogins? pages = null)
         IdentifyAsync(context, OfUser(name, password));
 
     /// <summary>What a client needs to prove a login with its next request.</summary>
-    internal (byte[] Nonce, Verifier Verifier) Challenge(Login login) =>
-        (_nonces.Draw(), desk.Find(login.Kind, login.Name) ?? desk.Nobody(login));
+    internal (byte[] Nonce, Verifier Verifier) Challenge(Login login)
+    {
+        desk.ExpectAccounts(login.Kind);
+        return (_nonces.Draw(), desk.Find(login.Kind, login.Name) ?? desk.Nobody(login));
+    }
+
+    /// <summary>For a caller whose login comes later, when a status can't be sent any more.</summary>
+    /// <exception cref="OverloadedException">The node hasn't read its accounts yet.</exception>
+    internal void ExpectAccounts() => desk.ExpectAccounts(null);
 
     // Nothing is hashed here that takes long, and who guesses waits as in the hello.
     private async ValueTask<Caller?> IdentifyAsync(HttpContext context, RequestProof? proof)
     {
+        desk.ExpectAccounts(proof?.Login.Kind);
         if (proof?.Login is not { Kind: LoginKind.User or LoginKind.Token or LoginKind.Secret } login
             || !_nonces.IsOurs(proof.Nonce.Span))
         {
@@ -99,6 +112,7 @@ internal sealed class HttpLogins(LoginDesk desk, PageLogins? pages = null)
 
     private async ValueTask<Caller?> IdentifyAsync(HttpContext context, (Login Login, string Secret)? said)
     {
+        desk.ExpectAccounts(said?.Login.Kind);
         if (desk.IsOpen)
         {
             return Caller.Anybody;

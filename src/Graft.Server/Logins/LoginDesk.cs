@@ -57,6 +57,7 @@ internal sealed class LoginDesk(SecretFile? secrets, Func<AccountList> accounts,
     public async ValueTask<Verifier?> FindAsync(Login login, string remote, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(login);
+        ExpectAccounts(login.Kind);
         return login.Kind != LoginKind.User || await Brake.WaitAsync(PlaceOf(remote), login.Name, HelloWaitMax, cancellation) ? Find(login, remote) : null;
     }
 
@@ -150,6 +151,22 @@ internal sealed class LoginDesk(SecretFile? secrets, Func<AccountList> accounts,
     /// <summary>Why accounts aren't changed through a node that was given no secret.</summary>
     internal static RejectedException WithoutSecret() => new(
         RejectReason.Unauthorized, "This node was started without the cluster's secret. Accounts would shut everybody out who isn't one, the other nodes too: start all with it first.");
+
+    /// <summary>Says that the node is starting, if it can't judge a login yet.</summary>
+    /// <remarks>A client that is told "no such login" gives up. One that is told this tries again.</remarks>
+    /// <param name="kind">The kind of the login; null if the caller has named none.</param>
+    /// <exception cref="OverloadedException">The answer depends on accounts that haven't been read yet.</exception>
+    internal void ExpectAccounts(LoginKind? kind)
+    {
+        if (!KnowsAccounts() && !IsOpen && (secrets is null || kind != LoginKind.Secret))
+        {
+            throw Starting();
+        }
+    }
+
+    /// <summary>What a caller is told before the accounts have been read.</summary>
+    internal static OverloadedException Starting() =>
+        new("this node is starting and hasn't read its accounts yet; try again", AgreementPause);
 
     /// <summary>What a login is checked with; null if there is none such, or it has expired.</summary>
     internal Verifier? Find(LoginKind kind, string name) => kind switch

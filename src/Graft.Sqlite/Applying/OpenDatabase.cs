@@ -20,8 +20,10 @@ internal sealed class OpenDatabase : IDisposable
         Foreseen = session.Rules.ReadsAsSqlite ? null : new ForeseenCosts();
         Batch = new BatchTransaction(session, agreement, accounts, loads, succession, costly, damage);
         session.Hooks.OpenIds = Batch.Ids;
-        agreement.Read(session.Connection);
+
+        // The accounts come first: a server's start ends when it sees the agreement, and then it takes logins.
         accounts.Read(session.Connection);
+        agreement.Read(session.Connection);
     }
 
     internal WriterSession Session { get; }

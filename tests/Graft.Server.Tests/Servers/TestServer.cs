@@ -25,7 +25,12 @@ internal sealed class TestServer : IAsyncDisposable
     internal static void BeCalm(ServerOptions options) => options.ConfigureNode += static node => node.ElectionTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Founds a cluster, or joins that of another server.</summary>
-    internal static async Task<TestServer> StartAsync(Action<ServerOptions>? configure = null, TestServer? join = null, HttpMessageHandler? handler = null, TimeProvider? time = null)
+    internal static async Task<TestServer> StartAsync(
+        Action<ServerOptions>? configure = null,
+        TestServer? join = null,
+        HttpMessageHandler? handler = null,
+        TimeProvider? time = null,
+        Func<ServerSeams, ServerSeams>? change = null)
     {
         var options = new ServerOptions
         {
@@ -48,6 +53,7 @@ internal sealed class TestServer : IAsyncDisposable
         var machine = new TestMachine();
         ScriptedDatabase? database = null;
         var seams = new ServerSeams { Disk = new MemoryDisk(), Machine = () => machine, Database = group => database = new ScriptedDatabase(group), Time = time ?? TimeProvider.System };
+        seams = change?.Invoke(seams) ?? seams;
         GraftServer server = await GraftServer.StartAsync(options, seams, TestContext.Current.CancellationToken);
         return new TestServer(server, database!, machine, handler ?? new SocketsHttpHandler { AllowAutoRedirect = false }, options.Tls is null ? "http" : "https");
     }

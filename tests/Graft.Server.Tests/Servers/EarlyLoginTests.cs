@@ -1,0 +1,93 @@
+using Graft.Network;
+using Graft.Sqlite;
+
+namespace Graft.Server.Tests;
+
+/// <summary>A node takes connections before it has opened its database, which has the accounts.</summary>
+public sealed class EarlyLoginTests : IDisposable
+{
+    private const string Starting = "503 this node is starting and hasn't read its accounts yet; try again";
+    private const string Secret = "0123456789abcdef0123456789abcdef";
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("graft-early-").FullName;
+    private volatile AccountList? _accounts;
+
+    private static CancellationToken Over => TestContext.Current.CancellationToken;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    [Fact]
+    public async Task A_node_without_logins_asks_for_none_while_it_starts()
+    {
+        await using TestServer node = await StartAsync(secret: null);
+        (string, string)[] upgrade =
+        [
+            ("Connection", "Upgrade"),
+            ("Upgrade", "websocket"),
+            ("Sec-WebSocket-Version", "13"),
+            ("Sec-WebSocket-Key", Convert.ToBase64String(new byte[16])),
+            ("Sec-WebSocket-Protocol", "hrana3"),
+        ];
+
+        using HttpResponseMessage write = await node.Client.SendAsync(HttpMethod.Post, "/db/execute", """["x"]""");
+        Assert.Equal(System.Net.HttpStatusCode.ServiceUnavailable, write.StatusCode);
+        Assert.Equal("rejected", HttpCaller.Header(write, "X-Graft-Outcome"));
+        Assert.Equal("1", HttpCaller.Header(write, "Retry-After"));
+        Assert.Equal(Starting, await node.Client.GetAsync("/nodes"));
+        Assert.Equal(Starting, await node.Client.AskAsync(HttpMethod.Get, "/", headers: upgrade));
+        Assert.StartsWith("503", await node.Client.PostAsync("/v2/pipeline", "{}"), StringComparison.Ordinal);
+        Assert.Equal("200 ok", await node.Client.GetAsync("/livez"));
+
+        _accounts = AccountList.Empty;
+        Assert.StartsWith("200", await node.Client.GetAsync("/nodes"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_right_login_is_never_called_wrong_and_the_secret_gets_in_at_once()
+    {
+        await using TestServer node = await StartAsync(Secret);
+        (string token, string id, Verifier verifier) = Credential.NewToken();
+
+        Assert.Equal(Starting, await AskAsync(node, SecuredServer.Bearer(token)));
+        Assert.Equal(Starting, await AskAsync(node, SecuredServer.Basic("ada")));
+        HelloRefusedException refused =
+            await Assert.ThrowsAsync<HelloRefusedException>(() => GreetAsync(node, Credential.OfToken(token)));
+        Assert.Equal(RefusalCode.NotReady, refused.Refusal.Code);
+        await GreetAsync(node, Credential.OfSecret(Secret));
+
+        _accounts = new AccountList(
+            1,
+            AccountList.Empty.Accounts.Add("ada", new Account("ada", AccountRights.None, null)),
+            AccountList.Empty.Tokens.Add(id, new AccountToken(id, "ada", "", null, verifier)));
+        Assert.StartsWith("200", await AskAsync(node, SecuredServer.Bearer(token)), StringComparison.Ordinal);
+        Assert.StartsWith("401", await node.Client.GetAsync("/nodes"), StringComparison.Ordinal);
+        await GreetAsync(node, Credential.OfToken(token));
+    }
+
+    private static Task<string> AskAsync(TestServer node, (string, string) login) =>
+        node.Client.AskAsync(HttpMethod.Get, "/nodes", headers: login);
+
+    private static async Task GreetAsync(TestServer node, Credential credential)
+    {
+        var hello = new CallConnectionOptions { Cluster = node.Server.Node.Cluster, Credential = credential };
+        await using CallConnection connection =
+            await CallConnection.OpenAsync(hello, new SocketNetwork(), node.Server.Address, TimeProvider.System, Over);
+    }
+
+    private async Task<TestServer> StartAsync(string? secret)
+    {
+        string? file = secret is null ? null : Path.Combine(_directory, "secret");
+        if (file is not null)
+        {
+            await File.WriteAllTextAsync(file, secret, Over);
+        }
+
+        return await TestServer.StartAsync(
+            options => options.SecretFile = file,
+            change: seams => seams with
+            {
+                Accounts = () => _accounts ?? AccountList.Empty,
+                KnowsAccounts = () => _accounts is not null,
+            });
+    }
+}
