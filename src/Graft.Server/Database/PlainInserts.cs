@@ -7,7 +7,10 @@ namespace Graft.Server;
 /// rowid behind the highest one in its table. So one insert is run as a transaction, which gets a rowid above those of
 /// the others. The inserts that follow it need nothing more.
 /// </summary>
-/// <remarks>Nothing rests on it but how often transactions are in conflict (docs/internals/sqlite.md, A10).</remarks>
+/// <remarks>
+/// A wrong guess here causes a conflict, and never a difference between the copies (docs/internals/sqlite.md, A10). An
+/// insert that runs as a transaction has the time of this node, as each transaction has.
+/// </remarks>
 internal sealed class PlainInserts(SqliteDatabase database)
 {
     // The insert that runs as a transaction now. There's one at a time.

@@ -30,8 +30,7 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
 
     public ValueTask<SqlWritten> ExecuteOnceAsync(SqlRequest request, CancellationToken cancellation) =>
         _inserts.Takes(request, default)
-            ? _inserts.ExecuteAsync(
-                request, default, left => database.ExecuteOnceAsync(request, left, cancellation), cancellation)
+            ? ExecuteOnceBesideAsync(request, cancellation)
             : database.ExecuteOnceAsync(request, default, cancellation);
 
     public ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation)
@@ -97,7 +96,11 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
     public ValueTask DumpAsync(Stream target, IReadOnlyCollection<string> tables, CancellationToken cancellation) =>
         database.Machine.DumpAsync(target, tables, cancellation);
 
-    // A method of its own, so that other writes allocate no closure.
+    // These two are methods of their own, so that other writes allocate no closure.
+    private ValueTask<SqlWritten> ExecuteOnceBesideAsync(SqlRequest request, CancellationToken cancellation) =>
+        _inserts.ExecuteAsync(
+            request, default, left => database.ExecuteOnceAsync(request, left, cancellation), cancellation);
+
     private ValueTask<SqlWritten> ExecuteBesideAsync(
         SqlRequest request, WriteOptions options, CancellationToken cancellation) =>
         _inserts.ExecuteAsync(
