@@ -62,7 +62,7 @@ internal sealed unsafe class ForkKeeper(SqliteVfs writer, Func<ScratchBytes> mak
             fork.Begin(_index!, LengthOfDatabase(), ++_time);
             _lastFrame = Math.Max(_lastFrame, fork.Frames);
             _forks.Add(fork);
-            writer.Changes = this;
+            writer.StartTelling(this);
         }
     }
 
@@ -75,7 +75,7 @@ internal sealed unsafe class ForkKeeper(SqliteVfs writer, Func<ScratchBytes> mak
             Drop(fork);
             if (_forks.Count == 0)
             {
-                writer.Changes = null;
+                writer.StopTelling(this);
                 left = _saved.IsEmpty ? null : _saved.Clear();
             }
         }
@@ -93,7 +93,7 @@ internal sealed unsafe class ForkKeeper(SqliteVfs writer, Func<ScratchBytes> mak
                 Lose(_forks[^1]);
             }
 
-            writer.Changes = null;
+            writer.StopTelling(this);
             _saved.Clear().Dispose();
         }
     }

@@ -33,6 +33,7 @@ internal sealed unsafe class SqliteVfs : IDisposable
     private FileHead* _wal;
     private long _temporary;
     private long _time;
+    private IFileChanges? _changes;
 
     /// <summary>Registers it under a name of its own.</summary>
     /// <param name="library">The library whose connections use it.</param>
@@ -92,7 +93,7 @@ internal sealed unsafe class SqliteVfs : IDisposable
     internal TemporaryBudget? Temporary { get; set; }
 
     /// <summary>Told before the writer's files change; null while nobody needs what is in them.</summary>
-    internal IFileChanges? Changes { get; set; }
+    internal IFileChanges? Changes => Volatile.Read(ref _changes);
 
     /// <summary>The file of the one database that is open for writing; null if none is.</summary>
     internal FileHead* MainFile => _main;
@@ -114,6 +115,13 @@ internal sealed unsafe class SqliteVfs : IDisposable
             _self.Free();
         }
     }
+
+    /// <summary>Sets <see cref="Changes"/>. On the writer's thread.</summary>
+    internal void StartTelling(IFileChanges listener) => Volatile.Write(ref _changes, listener);
+
+    /// <summary>Clears <see cref="Changes"/>, unless that is another listener by now. Any thread.</summary>
+    /// <remarks>Forks of a replaced database end at any time, also while the next database has forks.</remarks>
+    internal void StopTelling(IFileChanges listener) => Interlocked.CompareExchange(ref _changes, null, listener);
 
     /// <summary>What time it is from now on, cut to milliseconds.</summary>
     internal void SetTime(DateTimeOffset time) => _time = time.ToUnixTimeMilliseconds() + JulianDayOfUnixEpoch;

@@ -211,6 +211,24 @@ public sealed class OpenTransactionTests
     }
 
     [Fact]
+    public async Task A_transaction_keeps_its_state_when_one_of_a_replaced_database_ends()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await database.ExecuteAsync(Schema);
+        byte[] image = await database.ImageAsync();
+        OpenTransaction old = await database.Machine.Transactions.BeginAsync(new SqlTransactionOptions());
+        await database.RestoreAsync(image, 1000);
+        OpenTransaction next = await database.Machine.Transactions.BeginAsync(new SqlTransactionOptions());
+
+        await old.EndAsync();
+        await database.ExecuteAsync("INSERT INTO parent(name) VALUES ('later')");
+        await database.Machine.CheckpointAsync();
+
+        SqlRequest request = TestDatabase.Request("SELECT count(*) FROM parent");
+        Assert.Equal("0", TestDatabase.Text(SqlWire.DecodeAnswer(await next.CallAsync(request, 1000, default))));
+    }
+
+    [Fact]
     public async Task A_node_whose_clock_is_a_day_behind_the_log_commits_its_transactions()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
