@@ -125,10 +125,16 @@ public sealed partial class SqliteStateMachine
             GuardFlushes(FlushWal);
         }
 
-        LookAtRoom();
-        SqliteConnection connection = Database.Session.Connection;
-        Durable = ReadApplied(connection);
-        return ReadRows(connection);
+        // If these rows are damaged and the file stayed in force, each start would fail here.
+        List<StateRow> rows = [];
+        GuardFlushes(() =>
+        {
+            LookAtRoom();
+            SqliteConnection connection = Database.Session.Connection;
+            Durable = ReadApplied(connection);
+            rows = ReadRows(connection);
+        });
+        return rows;
     }
 
     // What was computed with another engine goes on with that, if it's here.

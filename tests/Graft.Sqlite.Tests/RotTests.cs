@@ -8,6 +8,9 @@ public sealed class RotTests
 {
     private const int PageBytes = 4096;
 
+    // The root of _graft_row.
+    private const int OwnRowsPage = 2;
+
     [Fact]
     public async Task AWriteThatMeetsItIsNoResultAndTheFileIsGivenUpAsync()
     {
@@ -77,6 +80,28 @@ public sealed class RotTests
 
         await ExpectGivenUpAsync(() => database.ReopenAsync());
 
+        await ExpectNewStartAsync(database, disk);
+    }
+
+    [Fact]
+    public async Task AFileWithDamageInTheNodesOwnRowsIsGivenUpAtTheStartAsync()
+    {
+        var disk = new SimulatedDisk(new SeededRandom(1));
+        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
+        await database.ExecuteAsync("CREATE TABLE u(a)");
+        await database.Machine.CheckpointAsync();
+        await database.ReopenAsync();
+
+        // SQLite reads a page from the WAL as long as that has it. So the page is lost in both files.
+        string name = Name(disk);
+        foreach (string wal in disk.VisibleFiles.Where(file => file == $"{name}-wal").ToArray())
+        {
+            disk.LoseSector(wal, 0, LostSectorContent.Zeros);
+        }
+
+        disk.LoseSector(name, (OwnRowsPage - 1) * PageBytes, LostSectorContent.Zeros);
+
+        await ExpectGivenUpAsync(() => database.ReopenAsync());
         await ExpectNewStartAsync(database, disk);
     }
 
