@@ -333,8 +333,11 @@ internal sealed partial class InputStory : IDisposable
         Expect(given == expected, $"the answer isn't SQLite's\n--- SQLite\n{expected}\n--- Graft\n{given}");
     }
 
+    /// <summary>Whether SQL names one of the virtual tables that scripts create.</summary>
+    internal static bool MentionsVirtual(string sql) => VirtualTables().IsMatch(sql);
+
     private static bool MentionsVirtual(SqlRequest request) =>
-        request.Statements.Any(static one => VirtualTables().IsMatch(one.Sql));
+        request.Statements.Any(static one => MentionsVirtual(one.Sql));
 
     private void EndBatch(InputStep step)
     {

@@ -147,6 +147,7 @@ internal sealed class PlainRun(
                     _isOfSchema = _tokens.Is(rest, 0, "CREATE"u8) || _tokens.Is(rest, 0, "ALTER"u8)
                         || _tokens.Is(rest, 0, "DROP"u8);
                     Run(statement, item);
+                    FollowVirtualRowId(rest[..used]);
                 }
             }
 
@@ -163,6 +164,17 @@ internal sealed class PlainRun(
 
         if (HasOtherRowId && statement.IsReadOnly && Results.Count < answered.Count
             && answered[Results.Count] is SqlRows { LastRowId: long last })
+        {
+            SetLastRowId(last);
+        }
+    }
+
+    // After a command to a full-text index SQLite's last rowid is undefined (docs/internals/sqlite.md, D10).
+    private void FollowVirtualRowId(ReadOnlySpan<byte> sql)
+    {
+        if (Results is [.., SqlChange] && Results.Count <= answered.Count
+            && answered[Results.Count - 1] is SqlChange { LastRowId: long last } && last != LastRowId()
+            && InputStory.MentionsVirtual(Encoding.UTF8.GetString(sql)))
         {
             SetLastRowId(last);
         }
