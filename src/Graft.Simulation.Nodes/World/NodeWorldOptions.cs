@@ -8,6 +8,9 @@ internal sealed class NodeWorldOptions
 {
     private static readonly NodeFault[] Kinds = Enum.GetValues<NodeFault>();
 
+    // The lowest is less than what one group keeps of old entries. In production it takes a thousand groups for that.
+    private static readonly long[] LowReceiveLimits = [64 << 10, 3 << 20, 4 << 20];
+
     private readonly int[] _weights = new int[Kinds.Length];
 
     internal NodeWorldOptions(SeededRandom random)
@@ -66,7 +69,7 @@ internal sealed class NodeWorldOptions
         // Whoever is removed here is removed from the first group alone, and then switched off: the other ones would lose their voters.
         HasGroups = random.Chance(350);
         Gathers = random.Chance(500);
-        ReceivedBytesMax = (random.Chance(500) ? random.Next(2, 4) : 256) << 20;
+        ReceivedBytesMax = random.Chance(500) ? LowReceiveLimits[random.Next(0, 2)] : 256 << 20;
         Leave(HasGroups ? [NodeFault.Remove, NodeFault.Replace, NodeFault.Turnover] : [NodeFault.CreateGroup, NodeFault.DeleteGroup]);
 
         void Leave(params ReadOnlySpan<NodeFault> kinds)
@@ -138,7 +141,7 @@ internal sealed class NodeWorldOptions
     internal bool Gathers { get; }
 
     /// <summary>
-    /// Bytes of received entries beyond which a node drops what it receives: two of the longest frames, at least.
+    /// Bytes of received entries beyond which a node drops what it receives.
     /// </summary>
     internal long ReceivedBytesMax { get; }
 
@@ -172,5 +175,5 @@ internal sealed class NodeWorldOptions
 
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{Nodes} nodes, {Clients} clients, T {ElectionTimeout.TotalMilliseconds} ms, segments {SegmentBytes >> 10} KiB, cache {LogCacheBytes >> 10} KiB, payloads to {PayloadMax} B, snapshots at {SnapshotLogBytes} B, trailing {TrailingEntries}, late turns {LateTurns}‰ to {LateMax.TotalMilliseconds} ms, slow applies {SlowApplies}‰ to {SlowApplyMax.TotalMilliseconds} ms, snapshots in {SnapshotTimeMax.TotalMilliseconds} ms, faults each {FaultPause.TotalMilliseconds} ms, calls each {CallPause.TotalMilliseconds} ms, {OutstandingMax} at once, walls off by {WallErrorMax}, sessions {SessionLifetime}, comparisons each {CompareInterval.TotalMilliseconds} ms, states {(IsStateStored ? "on disks" : "in memory")}{(HasGroups ? ", more groups" : "")}{(HasRot ? ", one disk rots" : "")}{(Gathers ? ", threads gather" : "")}, {ReceivedBytesMax >> 20} MiB received, clocks off by {DriftMax / 1000.0}‰, flushes to {FlushTimeMax.TotalMilliseconds} ms, joins in {JoinTimeout.TotalSeconds} s, latency to {Network.LatencyMax.TotalMilliseconds} ms, slow {Network.SlowPerMille}‰ to {Network.SlowMax.TotalMilliseconds} ms, split {Network.SplitPerMille}‰; {string.Join(' ', Kinds.Where(kind => _weights[(int)kind] > 0).Select(kind => $"{kind} {_weights[(int)kind]}"))}");
+        $"{Nodes} nodes, {Clients} clients, T {ElectionTimeout.TotalMilliseconds} ms, segments {SegmentBytes >> 10} KiB, cache {LogCacheBytes >> 10} KiB, payloads to {PayloadMax} B, snapshots at {SnapshotLogBytes} B, trailing {TrailingEntries}, late turns {LateTurns}‰ to {LateMax.TotalMilliseconds} ms, slow applies {SlowApplies}‰ to {SlowApplyMax.TotalMilliseconds} ms, snapshots in {SnapshotTimeMax.TotalMilliseconds} ms, faults each {FaultPause.TotalMilliseconds} ms, calls each {CallPause.TotalMilliseconds} ms, {OutstandingMax} at once, walls off by {WallErrorMax}, sessions {SessionLifetime}, comparisons each {CompareInterval.TotalMilliseconds} ms, states {(IsStateStored ? "on disks" : "in memory")}{(HasGroups ? ", more groups" : "")}{(HasRot ? ", one disk rots" : "")}{(Gathers ? ", threads gather" : "")}, {ReceivedBytesMax >> 10} KiB received, clocks off by {DriftMax / 1000.0}‰, flushes to {FlushTimeMax.TotalMilliseconds} ms, joins in {JoinTimeout.TotalSeconds} s, latency to {Network.LatencyMax.TotalMilliseconds} ms, slow {Network.SlowPerMille}‰ to {Network.SlowMax.TotalMilliseconds} ms, split {Network.SplitPerMille}‰; {string.Join(' ', Kinds.Where(kind => _weights[(int)kind] > 0).Select(kind => $"{kind} {_weights[(int)kind]}"))}");
 }
