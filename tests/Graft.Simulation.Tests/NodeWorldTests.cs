@@ -73,6 +73,15 @@ public sealed class NodeWorldTests
         Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
     }
 
+    // In this seed the first group has three voters, and another one has two.
+    [Fact]
+    public void No_machine_loses_its_log_while_any_group_needs_its_vote()
+    {
+        NodeSeedReport report = NodeWorld.Run(90, new NodeRunSettings { Seconds = 12 });
+
+        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
+    }
+
     [Fact]
     public void Nothing_of_a_seed_lives_on_after_it()
     {

@@ -31,7 +31,8 @@ public sealed partial class NodeWorld
             foreach (SimulatedNode node in Shuffle(Members).Take(_losses.Next(0, 3)).ToArray())
             {
                 NodeLoss loss = Losses[_losses.Next(0, Losses.Length - 1)];
-                if (Suffice([.. Members.Where(other => other != node)]))
+                SimulatedNode[] others = [.. Members.Where(other => other != node)];
+                if (Suffice(others) && SufficeInOtherGroups(others))
                 {
                     await LoseAsync(node, loss);
                 }
@@ -51,6 +52,13 @@ public sealed partial class NodeWorld
     /// <summary>Whether nodes are a majority, and one of them stores states.</summary>
     private bool Suffice(SimulatedNode[] some) => Leading?.Running?.Group().Members is { } members && IsMajority(members, some)
         && Array.Exists(some, node => node.Kind != MemberKind.Witness && members.IsVoter(node.Id!.Value));
+
+    /// <summary>Whether nodes are a majority in each other group too.</summary>
+    /// <remarks>Such a group keeps the voters that it was created with, who may be fewer than the first has.</remarks>
+    private bool SufficeInOtherGroups(SimulatedNode[] some) => _others.Values.All(group => some.All(node =>
+        node.Running is not { } running
+        || Find(running, group) is not { Members: { Members.IsEmpty: false } members }
+        || IsMajority(members, some)));
 
     /// <summary>Whether witnesses alone would be no quorum with one full voter less.</summary>
     private bool CanSpareVoter() => Leading?.Running?.Group().Members is { } members
