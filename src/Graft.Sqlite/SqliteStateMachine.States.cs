@@ -125,7 +125,7 @@ public sealed partial class SqliteStateMachine
             GuardFlushes(FlushWal);
         }
 
-        // If these rows are damaged and the file stayed in force, each start would fail here.
+        // The file is given up if these rows are damaged. Otherwise each start would fail here.
         List<StateRow> rows = [];
         GuardFlushes(() =>
         {

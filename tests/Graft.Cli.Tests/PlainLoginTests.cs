@@ -50,6 +50,18 @@ public sealed class PlainLoginTests : IDisposable
         Assert.DoesNotContain(Sent, _heard.ToString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_node_that_is_starting_gets_no_request_without_the_login()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "0.0.0.0 leads nowhere here.");
+        _ = ServeAsync("503 Service Unavailable", "this node is starting");
+
+        TestTerminal graft = await RunAsync((int)FailureCode.NoQuorum, []);
+
+        Assert.Contains("this node is starting", graft.Talk, StringComparison.Ordinal);
+        Assert.DoesNotContain("/login/link", _heard.ToString(), StringComparison.Ordinal);
+    }
+
     private async Task<TestTerminal> RunAsync(int code, string[] flags)
     {
         var graft = new TestTerminal { Variables = { ["GRAFT_PASSWORD"] = Password } };

@@ -44,6 +44,13 @@ internal sealed class HttpLogin(Invocation run, IReadOnlyList<NodeAddress> nodes
                     target));
         }
 
+        if (answer.StatusCode == HttpStatusCode.ServiceUnavailable)
+        {
+            // Without the proof, the request could reach the node a moment after its start, and be refused for good.
+            string why = await answer.Content.ReadAsStringAsync(cancellation);
+            throw new FailureException(NodeHttp.Of(answer.StatusCode, why, method));
+        }
+
         // A node of version 0.1.0 says this if it wants a login. If it wants none, it knows no such path.
         return answer.StatusCode != HttpStatusCode.Unauthorized ? null : run.SendsPlainLogin ? itself
             : throw new FailureException(new Failure(

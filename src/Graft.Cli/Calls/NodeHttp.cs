@@ -136,7 +136,8 @@ internal sealed class NodeHttp : IDisposable
     private static bool IsRefusal(HttpResponseMessage answer) =>
         answer.StatusCode == HttpStatusCode.BadRequest && answer.Content.Headers.ContentType?.MediaType == "application/json";
 
-    private static Failure Of(HttpStatusCode status, string body, HttpMethod method)
+    /// <summary>What there is to say of an answer that refuses a request.</summary>
+    internal static Failure Of(HttpStatusCode status, string body, HttpMethod method)
     {
         FailureCode code = status switch
         {

@@ -34,6 +34,7 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, PageLogin
 
         Dictionary<string, string> said = ReadTexts(await exchange.ReadBodyAsync());
         DateTimeOffset? ends = null;
+        bool isStarting = logins.IsStarting;
         Caller? caller = said.Count == 1 && said.TryGetValue("link", out string? link) ? TakeLink(link)
             : said.Count == 1 && said.TryGetValue("token", out string? token)
                 ? await logins.IdentifyAsync(exchange.Http, token)
@@ -55,15 +56,22 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, PageLogin
         {
             (Caller Caller, DateTimeOffset? Ends)? taken = open.TakeLink(ticket);
             ends = taken?.Ends;
-            return taken?.Caller;
+            return taken is null && isStarting ? throw LoginDesk.Starting() : taken?.Caller;
         }
     }
 
     internal async Task EndAsync(Exchange exchange)
     {
+        bool isStarting = logins.IsStarting;
         if (Expect(exchange).End(exchange.Http) is { } ended)
         {
             await cluster.Node.TellMembersAsync(ended, Patience, exchange.Gone);
+        }
+        else if (isStarting)
+        {
+            // The cookie couldn't be checked, so its login hasn't ended. The browser keeps it for the next attempt.
+            exchange.Response.Headers.Remove("Set-Cookie");
+            throw LoginDesk.Starting();
         }
 
         await AnswerAsync(exchange, logins.IsOn ? null : Caller.Anybody, null);

@@ -43,6 +43,10 @@ internal sealed class HttpLogins(LoginDesk desk, PageLogins? pages = null)
     /// <summary>Whether anybody is asked who it is.</summary>
     internal bool IsOn => !desk.IsOpen;
 
+    /// <summary>Whether the accounts haven't been read yet.</summary>
+    /// <remarks>Ask before a login is checked: another thread can finish reading them during the check.</remarks>
+    internal bool IsStarting => !desk.KnowsAccounts();
+
     /// <summary>Finds out who it is.</summary>
     /// <returns>Null if it isn't said, or wrong.</returns>
     /// <exception cref="RequestRefusedException">Too many attempts with the same name wait that come from there.</exception>
@@ -51,8 +55,7 @@ internal sealed class HttpLogins(LoginDesk desk, PageLogins? pages = null)
     {
         string? header = context.Request.Headers.Authorization;
 
-        // Asked first, since the accounts may be read while the cookie is looked at.
-        bool isStarting = !desk.KnowsAccounts();
+        bool isStarting = IsStarting;
         if (header is null && !desk.IsOpen)
         {
             Caller? ofCookie = pages?.Identify(context.Request)?.Caller;
@@ -82,7 +85,7 @@ internal sealed class HttpLogins(LoginDesk desk, PageLogins? pages = null)
         return (_nonces.Draw(), desk.Find(login.Kind, login.Name) ?? desk.Nobody(login));
     }
 
-    /// <summary>For a caller whose login comes later, when a status can't be sent any more.</summary>
+    /// <summary>Throws while the node starts. For WebSockets, whose login comes after the status was sent.</summary>
     /// <exception cref="OverloadedException">The node hasn't read its accounts yet.</exception>
     internal void ExpectAccounts() => desk.ExpectAccounts(null);
 

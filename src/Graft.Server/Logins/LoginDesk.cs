@@ -77,12 +77,13 @@ internal sealed class LoginDesk(SecretFile? secrets, Func<AccountList> accounts,
     public HelloRefusal? Judge(Hello hello)
     {
         ArgumentNullException.ThrowIfNull(hello);
+        bool isStarting = !KnowsAccounts();
         if (IsOpen)
         {
             return null;
         }
 
-        if (secrets is null && !KnowsAccounts())
+        if (secrets is null && isStarting)
         {
             return new HelloRefusal(RefusalCode.NotReady, 0, 0, "This node has only just been started; try again.");
         }
@@ -166,7 +167,7 @@ internal sealed class LoginDesk(SecretFile? secrets, Func<AccountList> accounts,
 
     /// <summary>What a caller is told before the accounts have been read.</summary>
     internal static OverloadedException Starting() =>
-        new("this node is starting and hasn't read its accounts yet; try again", AgreementPause);
+        new("this node hasn't opened its database yet; try again, or see its log", AgreementPause);
 
     /// <summary>What a login is checked with; null if there is none such, or it has expired.</summary>
     internal Verifier? Find(LoginKind kind, string name) => kind switch

@@ -21,7 +21,7 @@ internal sealed class OpenDatabase : IDisposable
         Batch = new BatchTransaction(session, agreement, accounts, loads, succession, costly, damage);
         session.Hooks.OpenIds = Batch.Ids;
 
-        // The accounts come first: a server's start ends when it sees the agreement, and then it takes logins.
+        // The accounts come first: a server's start ends when it sees the agreement, and needs them by then.
         accounts.Read(session.Connection);
         agreement.Read(session.Connection);
     }

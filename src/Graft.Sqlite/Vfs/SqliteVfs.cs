@@ -119,7 +119,7 @@ internal sealed unsafe class SqliteVfs : IDisposable
     /// <summary>Sets <see cref="Changes"/>. On the writer's thread.</summary>
     internal void StartTelling(IFileChanges listener) => Volatile.Write(ref _changes, listener);
 
-    /// <summary>Clears <see cref="Changes"/>, unless that is another listener by now. Any thread.</summary>
+    /// <summary>Clears <see cref="Changes"/>, only if it is still this listener. Any thread.</summary>
     /// <remarks>Forks of a replaced database end at any time, also while the next database has forks.</remarks>
     internal void StopTelling(IFileChanges listener) => Interlocked.CompareExchange(ref _changes, null, listener);
 

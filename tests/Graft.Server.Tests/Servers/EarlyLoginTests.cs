@@ -6,7 +6,7 @@ namespace Graft.Server.Tests;
 /// <summary>A node takes connections before it has opened its database, which has the accounts.</summary>
 public sealed class EarlyLoginTests : IDisposable
 {
-    private const string Starting = "503 this node is starting and hasn't read its accounts yet; try again";
+    private const string Starting = "503 this node hasn't opened its database yet; try again, or see its log";
     private const string Secret = "0123456789abcdef0123456789abcdef";
 
     private readonly string _directory = Directory.CreateTempSubdirectory("graft-early-").FullName;
@@ -62,6 +62,21 @@ public sealed class EarlyLoginTests : IDisposable
         Assert.StartsWith("200", await AskAsync(node, SecuredServer.Bearer(token)), StringComparison.Ordinal);
         Assert.StartsWith("401", await node.Client.GetAsync("/nodes"), StringComparison.Ordinal);
         await GreetAsync(node, Credential.OfToken(token));
+    }
+
+    [Fact]
+    public async Task The_console_is_told_neither_that_its_link_is_used_nor_that_it_has_logged_out()
+    {
+        await using TestServer node = await StartAsync(Secret);
+        (string, string) console = (PageLogins.Header, "1");
+        const string Path = "/api/v1/login";
+
+        string login = await node.Client.AskAsync(HttpMethod.Post, Path, """{"link":"x"}""", headers: console);
+        using HttpResponseMessage logout = await node.Client.SendAsync(HttpMethod.Delete, Path, headers: console);
+
+        Assert.Equal(Starting, login);
+        Assert.Equal(System.Net.HttpStatusCode.ServiceUnavailable, logout.StatusCode);
+        Assert.Null(HttpCaller.Header(logout, "Set-Cookie"));
     }
 
     private static Task<string> AskAsync(TestServer node, (string, string) login) =>
