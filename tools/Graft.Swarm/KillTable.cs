@@ -130,15 +130,11 @@ internal sealed partial class KillTable
 
         // Seconds are another machine's on another machine. Whoever counts seeds wants the same rows everywhere.
         string[] budget = !double.IsInfinity(_arguments.Budget) ? ["--budget", Text(_arguments.Budget)] : _arguments.BudgetSeeds is null ? ["--budget", "60"] : [];
-        string[] rot = _arguments.AllowsRot ? ["--rot"] : [];
-        string layer = _arguments.IsLog ? "log"
-            : _arguments.IsNode ? "node"
-            : _arguments.IsSqlite ? "sqlite"
-            : _arguments.IsProgram ? "program" : "core";
         using Process hunt = Start(
             bug.Name,
-            ["exec", "--runtimeconfig", configuration, $"{Program}.dll", .. rot, "--layer", layer, "--seeds", Text(_arguments.BudgetSeeds ?? 2000), "--from", Text(_arguments.From),
-                "--jobs", Text(jobs), "--seconds", Text(_arguments.Seconds), .. budget, "--stop-at-first", "--json"]);
+            ["exec", "--runtimeconfig", configuration, $"{Program}.dll", .. World(),
+                "--seeds", Text(_arguments.BudgetSeeds ?? 2000), "--from", Text(_arguments.From),
+                "--jobs", Text(jobs), .. budget, "--stop-at-first", "--json"]);
         string output = hunt.StandardOutput.ReadToEnd();
         hunt.WaitForExit();
         string? summary = output.Split('\n').LastOrDefault(line => line.StartsWith('{'));
@@ -155,8 +151,34 @@ internal sealed partial class KillTable
         // All below the lowest had begun before it and have ended, so it's the same one with any number of threads.
         JsonElement first = isFound ? failures.MinBy(static failure => failure.GetProperty("seed").GetUInt64()) : default;
         string seeds = isFound ? Text(first.GetProperty("seed").GetUInt64() - _arguments.From + 1) : json.RootElement.GetProperty("seeds").GetRawText();
+        if (isFound && first.GetProperty("seed").GetRawText() is var seed && !PassesWithout(bug, seed))
+        {
+            return ($"| {bug.Name} | {bug.Exhibit} | - | - | **seed {seed} fails without the bug too** |", false);
+        }
+
         string verdict = isFound ? $"{Shorten(first.GetProperty("failure").GetString()!)} (seed {first.GetProperty("seed").GetRawText()})" : "**survived**";
         return ($"| {bug.Name} | {bug.Exhibit} | {seeds} | {seconds} | {verdict} |", isFound);
+    }
+
+    // A seed that fails for another reason would count as a find for each bug that lasts until it.
+    private bool PassesWithout(Bug bug, string seed)
+    {
+        using Process run =
+            Start($"without {bug.Name}", [$"{Program}.dll", .. World(), "--seeds", "1", "--from", seed]);
+        run.StandardOutput.ReadToEnd();
+        run.WaitForExit();
+        return run.ExitCode == 0;
+    }
+
+    // The arguments that decide what a seed does.
+    private string[] World()
+    {
+        string[] rot = _arguments.AllowsRot ? ["--rot"] : [];
+        string layer = _arguments.IsLog ? "log"
+            : _arguments.IsNode ? "node"
+            : _arguments.IsSqlite ? "sqlite"
+            : _arguments.IsProgram ? "program" : "core";
+        return [.. rot, "--layer", layer, "--seconds", Text(_arguments.Seconds)];
     }
 
     /// <summary>A configuration of the host that plants a bug. Two projects may have one of the same name, so it says whose.</summary>
