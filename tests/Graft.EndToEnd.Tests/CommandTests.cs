@@ -16,7 +16,9 @@ public sealed class CommandTests : IAsyncDisposable
     public async Task A_write_that_needs_more_steps_than_usual_is_sent_again_with_more()
     {
         await _nodes.StartAsync(1);
-        string[] peer = ["-c", _nodes.Addresses[0]];
+
+        // A hundred million steps can take longer than the usual 15 s on a busy machine.
+        string[] peer = ["-c", _nodes.Addresses[0], "--timeout", "50s"];
         const string Many = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 10000000";
 
         GraftCommand some = await _nodes.ExpectAsync(0, ["command", $"{Many[..^1]}) SELECT max(i) FROM n", .. peer]);

@@ -48,7 +48,8 @@ internal sealed record StateReport(LogIndex Entry, UInt128 Digest, int Nodes)
             select new StateReport(about.Key, same.Key, same.Count())).FirstOrDefault();
     }
 
-    private static (LogIndex About, ulong Node, UInt128 Digest)? Read(in StoredEntry entry)
+    /// <summary>What one node has reported; null if the entry is no report.</summary>
+    internal static (LogIndex About, ulong Node, UInt128 Digest)? Read(in StoredEntry entry)
     {
         ReadOnlySpan<byte> payload = entry.Payload.Span;
         if (entry.Kind != EntryKind.Command || payload.Length != EnvelopeBytes + ReportBytes || payload[0] != Form)

@@ -15,9 +15,7 @@ public sealed class ArchiveVerifyTests
         await server.WriteAsync("CREATE TABLE orders(id INTEGER PRIMARY KEY, buyer TEXT)");
         await server.SealAsync();
         ulong write = await server.WriteAsync("INSERT INTO orders(buyer) VALUES ('ada'), ('bob')");
-
-        // The write, a comparison and its result.
-        await server.AwaitAsync(entries: 3);
+        await server.AwaitReportAsync(write);
         await server.SealAsync();
 
         TestTerminal shown = await new TestTerminal().ExpectAsync(0, "archive", "verify", server.Archive);
@@ -27,7 +25,7 @@ public sealed class ArchiveVerifyTests
         Assert.Contains("as 1 node had it after entry", shown.Out, StringComparison.Ordinal);
         using var trial = JsonDocument.Parse(scripted.Out);
         Assert.Equal(server.Last.Value, trial.RootElement.GetProperty("entry").GetUInt64());
-        Assert.InRange(trial.RootElement.GetProperty("comparedEntry").GetUInt64(), 1ul, server.Last.Value);
+        Assert.InRange(trial.RootElement.GetProperty("comparedEntry").GetUInt64(), write, server.Last.Value);
         Assert.True(write < server.Last.Value);
     }
 

@@ -82,10 +82,12 @@ internal sealed class ArchivedServer : IAsyncDisposable
         return read.Out.ReplaceLineEndings(" ").Trim();
     }
 
-    /// <summary>Waits until the log has as many entries behind the last that was sealed.</summary>
-    internal async Task AwaitAsync(ulong entries)
+    /// <summary>Waits until the node has reported a state that includes a write.</summary>
+    internal async Task AwaitReportAsync(ulong write)
     {
-        while ((await Group.WaitAsync(cancellation: Token)).Applied < Last + entries)
+        var index = new LogIndex(write);
+        while (!(await Group.ReadEntriesAsync(index, cancellation: Token)).Entries.Any(
+            entry => StateReport.Read(entry)?.About >= index))
         {
             await Task.Yield();
         }
