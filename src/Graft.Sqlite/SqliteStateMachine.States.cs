@@ -185,6 +185,8 @@ public sealed partial class SqliteStateMachine
 
     private void Enter(StateFile state)
     {
+        // First, because a backup can begin to read the new file as soon as it's the state.
+        _wal.Forget();
         _state = state;
         _damage.Forget();
         _agreement.Current = state.Engine;

@@ -211,6 +211,20 @@ public sealed class ReaderTests
     }
 
     [Fact]
+    public async Task ASnapshotOfAReplacedDatabaseDoesntLetTheNewWalGrowAsync()
+    {
+        var time = new VirtualTime { MovesPerLook = TimeSpan.TicksPerMillisecond };
+        await using TestDatabase database = await OpenWithSmallWalAsync(time);
+        using IStateImage ofReplaced = await database.Machine.CaptureAsync();
+        await database.RestoreAsync(await database.ImageAsync(), 9);
+
+        Task<SqlAnswer> busy = StartAsync(database, Endless + ", t", Cancellation, TimeSpan.FromMinutes(10));
+        await WriteUntilAsync(database, () => busy.IsCompleted);
+
+        Assert.Equal(Refusals.InTheWay, (await busy).Refusal!.Message);
+    }
+
+    [Fact]
     public async Task AQuerySeesOneStateWhateverIsCommittedBesideItAsync()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Inline = false });

@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Simulation.Disks;
+using Graft.Tests.Support;
 
 namespace Graft.Sqlite.Tests;
 
@@ -118,6 +119,22 @@ public sealed class RotTests
         await database.RestoreAsync(image, 9);
 
         Assert.Null((await database.ExecuteAsync("INSERT INTO t VALUES (2)")).FirstFailure);
+    }
+
+    [Fact]
+    public void AFileIsReadOnSuspicionEvenIfTheFileBeforeItWasJustFoundSound()
+    {
+        string path = ":memory:";
+        var check = new DamageCheck(
+            () => SqliteConnection.Open(SqliteLibrary.Load(null), path, OpenFlags.ReadOnly | OpenFlags.NoMutex, null),
+            new VirtualTime());
+        Assert.Null(check.Look());
+
+        path = typeof(RotTests).Assembly.Location;
+        check.Forget();
+        check.Suspect(new SqliteException(ResultCode.Corrupt, "database disk image is malformed"));
+
+        Assert.Contains("not a database", check.Find(), StringComparison.Ordinal);
     }
 
     // The page in the middle of the file is one of the table's, and no longer says what it is.

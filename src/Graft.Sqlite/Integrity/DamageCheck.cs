@@ -35,7 +35,7 @@ internal sealed class DamageCheck(Func<SqliteConnection> open, TimeProvider time
         unread.Message.StartsWith("malformed database schema", StringComparison.Ordinal);
 
     /// <summary>Another file is in force; nothing is known of it.</summary>
-    internal void Forget() => (_damage, _isSuspect, _repair) = (null, false, null);
+    internal void Forget() => (_damage, _isSuspect, _repair, _soundAt) = (null, false, null, null);
 
     /// <summary>Whether the last look has found indexes that don't fit their tables, and nothing else.</summary>
     internal bool HasUnfitIndexes { get; private set; }

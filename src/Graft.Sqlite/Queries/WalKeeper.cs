@@ -34,6 +34,15 @@ internal sealed class WalKeeper(long bytesMax, Func<bool> checkpoint, TimeProvid
         return reader;
     }
 
+    /// <summary>Another file is in force. The readers of the old one don't hold back its WAL.</summary>
+    internal void Forget()
+    {
+        lock (_apart)
+        {
+            _apart.Clear();
+        }
+    }
+
     /// <summary>Looks after it behind a commit.</summary>
     /// <param name="bytes">How much is in it.</param>
     /// <param name="readers">Who may be in the way.</param>
