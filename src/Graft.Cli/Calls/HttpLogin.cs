@@ -46,7 +46,7 @@ internal sealed class HttpLogin(Invocation run, IReadOnlyList<NodeAddress> nodes
 
         if (answer.StatusCode == HttpStatusCode.ServiceUnavailable)
         {
-            // Without the proof, the request could reach the node a moment after its start, and be refused for good.
+            // Sent without a proof, the request could arrive just after the start and get 401, which nobody retries.
             string why = await answer.Content.ReadAsStringAsync(cancellation);
             throw new FailureException(NodeHttp.Of(answer.StatusCode, why, method));
         }

@@ -58,6 +58,13 @@ internal sealed class LoginDesk(SecretFile? secrets, Func<AccountList> accounts,
     {
         ArgumentNullException.ThrowIfNull(login);
         ExpectAccounts(login.Kind);
+
+        // The accounts were read after the hello was asked for its proof, and there are none.
+        if (!Asks(login))
+        {
+            throw Starting();
+        }
+
         return login.Kind != LoginKind.User || await Brake.WaitAsync(PlaceOf(remote), login.Name, HelloWaitMax, cancellation) ? Find(login, remote) : null;
     }
 

@@ -65,6 +65,22 @@ public sealed class EarlyLoginTests : IDisposable
     }
 
     [Fact]
+    public async Task A_hello_with_a_login_tries_again_if_the_node_finds_meanwhile_that_it_has_no_accounts()
+    {
+        var desk = new LoginDesk(null, static () => AccountList.Empty, TimeProvider.System)
+        {
+            KnowsAccounts = () => _accounts is not null,
+        };
+        var login = new Login(LoginKind.User, "ada", 0);
+        Assert.True(desk.Asks(login));
+
+        _accounts = AccountList.Empty;
+
+        await Assert.ThrowsAsync<OverloadedException>(() => desk.FindAsync(login, "127.0.0.1:1", Over).AsTask());
+        Assert.False(desk.Asks(login));
+    }
+
+    [Fact]
     public async Task The_console_is_told_neither_that_its_link_is_used_nor_that_it_has_logged_out()
     {
         await using TestServer node = await StartAsync(Secret);
