@@ -54,7 +54,7 @@ public sealed partial class NodeWorld
         && Array.Exists(some, node => node.Kind != MemberKind.Witness && members.IsVoter(node.Id!.Value));
 
     /// <summary>Whether nodes are a majority in each other group too.</summary>
-    /// <remarks>Such a group keeps the voters that it was created with, who may be fewer than the first has.</remarks>
+    /// <remarks>Such a group may have fewer voters than the first group.</remarks>
     private bool SufficeInOtherGroups(SimulatedNode[] some) => _others.Values.All(group => some.All(node =>
         node.Running is not { } running
         || Find(running, group) is not { Members: { Members.IsEmpty: false } members }

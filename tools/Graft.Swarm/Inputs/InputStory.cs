@@ -334,7 +334,7 @@ internal sealed partial class InputStory : IDisposable
     }
 
     /// <summary>Whether SQL names one of the virtual tables that scripts create.</summary>
-    internal static bool MentionsVirtual(string sql) => VirtualTables().IsMatch(sql);
+    private static bool MentionsVirtual(string sql) => VirtualTables().IsMatch(sql);
 
     private static bool MentionsVirtual(SqlRequest request) =>
         request.Statements.Any(static one => MentionsVirtual(one.Sql));

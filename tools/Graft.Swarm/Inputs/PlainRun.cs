@@ -174,11 +174,15 @@ internal sealed class PlainRun(
     {
         if (Results is [.., SqlChange] && Results.Count <= answered.Count
             && answered[Results.Count - 1] is SqlChange { LastRowId: long last } && last != LastRowId()
-            && InputStory.MentionsVirtual(Encoding.UTF8.GetString(sql)))
+            && IsFullTextCommand(sql))
         {
             SetLastRowId(last);
         }
     }
+
+    // A command is an insert into the column that has the name of its table (sqlite.org/fts5.html, section 6).
+    private static bool IsFullTextCommand(ReadOnlySpan<byte> sql) =>
+        sql.IndexOf("f0(f0"u8) >= 0 || sql.IndexOf("f1(f1"u8) >= 0;
 
     private void Run(SqliteStatement statement, int item)
     {
