@@ -24,6 +24,28 @@ public sealed class SizeFigureTests
     }
 
     [Fact]
+    public void More_rows_in_the_same_bytes_are_shorter_and_have_more_clients()
+    {
+        var usual = DatabaseSize.Of(gigabytes: 10, rows: null);
+        var narrow = DatabaseSize.Of(gigabytes: 3, rows: 10_000_000);
+
+        Assert.Equal((10_000_000, 1_000, 960), (usual.Rows, usual.Clients, usual.TextBytes));
+        Assert.Equal((10_000_000, 1_000, 260), (narrow.Rows, narrow.Clients, narrow.TextBytes));
+        Assert.Equal((1_000_000, 100, 260), (narrow.Tenth.Rows, narrow.Tenth.Clients, narrow.Tenth.TextBytes));
+    }
+
+    [Theory]
+    [InlineData(1, 0, "0 rows")]
+    [InlineData(1, 100_000_000, "rows of 10 bytes")]
+    [InlineData(1, 1_000, "rows of 1000000 bytes")]
+    public void Rows_that_dont_fit_the_size_are_refused(double gigabytes, int rows, string said)
+    {
+        FormatException refused = Assert.Throws<FormatException>(() => DatabaseSize.Of(gigabytes, rows));
+
+        Assert.Contains(said, refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_wait_belongs_to_the_time_that_it_has_overlapped()
     {
         var waits = new ClientWaits();

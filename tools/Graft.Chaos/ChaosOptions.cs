@@ -9,7 +9,7 @@ internal sealed record ChaosOptions
         """
         usage: ./chaos [--layer run|start] [--minutes M] [--seed N] [--network namespaces|loopback] [--keep DIRECTORY]
                        [--released COMMIT] [--only TEXT]
-               ./chaos --gigabytes N [--seed N] [--network namespaces|loopback] [--keep DIRECTORY]
+               ./chaos --gigabytes N [--rows N] [--seed N] [--network namespaces|loopback] [--keep DIRECTORY]
                ./chaos --judge FILE
           Starts three machines as real processes, breaks them, and judges what clients have seen.
           --layer run        an unchanged program with a SQLite file, under graft run
@@ -23,9 +23,10 @@ internal sealed record ChaosOptions
           --released COMMIT  with --layer start: builds that commit, begins with its nodes, and takes them to today's
                              version one by one, and back. The run lasts until the last one is there
           --only TEXT        only faults with this text in their names, such as 'disk lost'
-          --gigabytes N      measures a database of that size, with 100 clients and a million rows for each gigabyte,
-                             beside one with a tenth of it. Fails if something grows faster than the data. Each of four
-                             nodes needs six times the size on the disk
+          --gigabytes N      measures a database of that size beside one with a tenth of it. Fails if something grows
+                             faster than the data. Each of four nodes needs six times the size on the disk
+          --rows N           with --gigabytes: how many rows the table has; a million for each gigabyte unless given.
+                             There is one client for each 10,000 rows
           --judge FILE       judge a history that was kept, and nothing else
         """;
 
@@ -60,19 +61,23 @@ internal sealed record ChaosOptions
     internal string Only { get; private init; } = "";
 
     /// <summary>How large a database is measured; null for none.</summary>
-    internal double? Gigabytes { get; private init; }
+    internal DatabaseSize? Size { get; private init; }
 
     /// <summary>A history to judge.</summary>
     internal string? Judged { get; private init; }
 
     /// <summary>What is typed to do the same again.</summary>
-    internal string Command => (Gigabytes is { } size
-            ? string.Create(CultureInfo.InvariantCulture, $"./chaos --gigabytes {size}")
+    internal string Command => (Size is { } size
+            ? string.Create(CultureInfo.InvariantCulture, $"./chaos --gigabytes {size.Gigabytes} --rows {size.Rows}")
             : string.Create(CultureInfo.InvariantCulture, $"./chaos --layer {Layer} --minutes {Minutes}"))
         + string.Create(CultureInfo.InvariantCulture, $" --seed {Seed}")
         + (Released is null ? "" : $" --released {Released}")
         + (Only.Length == 0 ? "" : $" --only '{Only}'")
         + (HasNamespaces is { } has ? $" --network {(has ? "namespaces" : "loopback")}" : "");
+
+    private double? Gigabytes { get; init; }
+
+    private int? Rows { get; init; }
 
     /// <exception cref="FormatException">The message says what is wrong.</exception>
     internal static ChaosOptions Parse(string[] arguments)
@@ -95,11 +100,13 @@ internal sealed record ChaosOptions
                     options with { HasNamespaces = value == "namespaces" },
                 "--gigabytes" when double.TryParse(value, CultureInfo.InvariantCulture, out double size)
                     && size > 0 => options with { Gigabytes = size },
+                "--rows" when int.TryParse(value, CultureInfo.InvariantCulture, out int rows) =>
+                    options with { Rows = rows },
                 "--judge" => options with { Judged = value },
                 "--released" when value.All(char.IsAsciiLetterOrDigit) => options with { Released = value },
                 "--only" => options with { Only = value },
                 "--keep" => options with { Keep = Path.GetFullPath(value) },
-                "--layer" or "--minutes" or "--seed" or "--network" or "--released" or "--gigabytes" =>
+                "--layer" or "--minutes" or "--seed" or "--network" or "--released" or "--gigabytes" or "--rows" =>
                     throw new FormatException($"{name} can't be '{value}'."),
                 _ => throw new FormatException($"There is no option {name}."),
             };
@@ -115,6 +122,13 @@ internal sealed record ChaosOptions
             throw new FormatException("--gigabytes and --layer exclude each other.");
         }
 
-        return options;
+        if (options.Rows is not null && options.Gigabytes is null)
+        {
+            throw new FormatException("--rows needs --gigabytes.");
+        }
+
+        return options.Gigabytes is { } gigabytes
+            ? options with { Size = DatabaseSize.Of(gigabytes, options.Rows) }
+            : options;
     }
 }

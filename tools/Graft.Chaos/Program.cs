@@ -68,9 +68,9 @@ Console.CancelKeyPress += (_, pressed) =>
 MachineNetwork network = NamespaceNetwork.IsInside
     ? await NamespaceNetwork.CreateAsync(LayerRun.Places)
     : new MachineNetwork();
-if (options.Gigabytes is not null)
+if (options.Size is { } size)
 {
-    return await new SizeRun(options, network).RunAsync(stop.Token);
+    return await new SizeRun(options, size, network).RunAsync(stop.Token);
 }
 
 foreach (ChaosOptions each in options.Runs)

@@ -4,25 +4,27 @@ using Graft.Consensus;
 namespace Graft.Chaos;
 
 /// <summary>Measures a large database and one with a tenth of the data, and compares them.</summary>
-/// <param name="options">How large it is.</param>
+/// <param name="options">What the command line asks for.</param>
+/// <param name="size">How large the database is.</param>
 /// <param name="network">How the machines reach each other.</param>
-internal sealed class SizeRun(ChaosOptions options, MachineNetwork network)
+internal sealed class SizeRun(ChaosOptions options, DatabaseSize size, MachineNetwork network)
 {
-    private const double Factor = 10;
-
     /// <summary>Runs to the end.</summary>
     /// <returns>The exit code: 0 if nothing has grown faster than the data.</returns>
     internal async Task<int> RunAsync(CancellationToken cancellation)
     {
         string root = options.Keep ?? Directory.CreateTempSubdirectory("graft-chaos-").FullName;
         Console.WriteLine($"{options.Command}\n  {root}");
-        double size = options.Gigabytes!.Value;
         try
         {
-            IReadOnlyList<Figure> small = await MeasureAsync(root, size / Factor, cancellation);
+            IReadOnlyList<Figure> small = await MeasureAsync(root, size.Tenth, cancellation);
             IReadOnlyList<Figure> large = await MeasureAsync(root, size, cancellation);
             bool hasOutgrown = Compare(small, large);
-            if (options.Keep is null)
+            if (hasOutgrown)
+            {
+                Console.WriteLine($"Logs: {root}");
+            }
+            else if (options.Keep is null)
             {
                 Directory.Delete(root, recursive: true);
             }
@@ -41,17 +43,18 @@ internal sealed class SizeRun(ChaosOptions options, MachineNetwork network)
         }
     }
 
-    private async Task<IReadOnlyList<Figure>> MeasureAsync(string root, double size, CancellationToken cancellation)
+    private async Task<IReadOnlyList<Figure>> MeasureAsync(
+        string root, DatabaseSize measured, CancellationToken cancellation)
     {
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{size} GB"));
-        string directory = Path.Join(root, string.Create(CultureInfo.InvariantCulture, $"{size}"));
-        var cluster = new SizedCluster(directory, size, network, new SeededRandom(options.Seed));
+        Console.WriteLine($"{measured}, {measured.Rows} rows, {measured.Clients} clients");
+        string directory = Path.Join(root, string.Create(CultureInfo.InvariantCulture, $"{measured.Gigabytes}"));
+        var cluster = new SizedCluster(directory, measured, network, new SeededRandom(options.Seed));
         IReadOnlyList<Figure> figures = await cluster.MeasureAsync(cancellation);
 
         // Two of them may not fit on the disk.
         if (options.Keep is null)
         {
-            Directory.Delete(directory, recursive: true);
+            cluster.DeleteData();
         }
 
         return figures;
@@ -59,13 +62,11 @@ internal sealed class SizeRun(ChaosOptions options, MachineNetwork network)
 
     private bool Compare(IReadOnlyList<Figure> small, IReadOnlyList<Figure> large)
     {
-        double size = options.Gigabytes!.Value;
         bool hasOutgrown = false;
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"{"",-62}{$"{size / Factor} GB",10}{$"{size} GB",10}"));
+        Console.WriteLine($"{"",-62}{size.Tenth,10}{size,10}");
         foreach ((Figure before, Figure after) in small.Zip(large))
         {
-            bool isWrong = after.HasOutgrown(before, Factor);
+            bool isWrong = after.HasOutgrown(before, DatabaseSize.Factor);
             hasOutgrown |= isWrong;
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,

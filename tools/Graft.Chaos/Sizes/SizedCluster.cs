@@ -8,17 +8,13 @@ namespace Graft.Chaos;
 /// Three machines with a database of a given size, whose table migrates while a fourth machine joins and clients go on.
 /// </summary>
 /// <param name="root">Has a directory for each machine.</param>
-/// <param name="gigabytes">How large the database is.</param>
+/// <param name="size">How large the database is.</param>
 /// <param name="network">How the machines reach each other.</param>
 /// <param name="random">Draws rows and what clients do.</param>
-internal sealed class SizedCluster(string root, double gigabytes, MachineNetwork network, SeededRandom random)
+internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwork network, SeededRandom random)
 {
     private const int Newcomer = LayerRun.Count + 1;
-    private const double RowsOfGigabyte = 1_000_000;
-    private const double ClientsOfGigabyte = 100;
-
-    // Of 16 characters each: with all that belongs to a row, a million of them take a gigabyte.
-    private const int NumbersOfPayload = 60;
+    private const int DigitsOfNumber = 16;
     private const int RowsAtOnce = 500;
     private const int UpdatedAtOnce = 10_000;
     private const int Fillers = 4;
@@ -32,8 +28,7 @@ internal sealed class SizedCluster(string root, double gigabytes, MachineNetwork
 
     private static readonly TimeSpan Calm = TimeSpan.FromSeconds(10);
 
-    private readonly long _rows = (long)(gigabytes * RowsOfGigabyte);
-    private readonly int _clients = (int)Math.Max(1, gigabytes * ClientsOfGigabyte);
+    private readonly long _rows = size.Rows;
     private readonly List<Figure> _figures = [];
     private readonly Machine[] _machines =
         [.. Enumerable.Range(1, Newcomer).Select(number => NewMachine(number, root, network))];
@@ -50,7 +45,7 @@ internal sealed class SizedCluster(string root, double gigabytes, MachineNetwork
         try
         {
             await FillAsync(database, cancellation);
-            var clients = new SizedClients(database, _clients, _rows, random.Fork());
+            var clients = new SizedClients(database, size.Clients, _rows, random.Fork());
             Task calling = clients.RunAsync(stop.Token);
             await MigrateAsync(database, clients.Waits, cancellation);
             await KillLeaderAsync(database, clients.Waits, cancellation);
@@ -72,6 +67,9 @@ internal sealed class SizedCluster(string root, double gigabytes, MachineNetwork
             .. _figures,
         ];
     }
+
+    /// <summary>Deletes the data of all nodes. Their logs stay.</summary>
+    internal void DeleteData() => Array.ForEach(_machines, static machine => Directory.Delete(machine.Data, true));
 
     private static Machine NewMachine(int number, string root, MachineNetwork network) =>
         new(number, Path.Join(root, $"machine{number}"), network)
@@ -124,9 +122,9 @@ internal sealed class SizedCluster(string root, double gigabytes, MachineNetwork
         Tell($"{_rows} rows are there", begin);
     }
 
-    private static string NewPayload(SeededRandom random) => string.Concat(
-        Enumerable.Range(0, NumbersOfPayload)
-            .Select(_ => random.NextUInt64().ToString("x16", CultureInfo.InvariantCulture)));
+    private string NewPayload(SeededRandom own) => string.Concat(
+        Enumerable.Range(0, size.TextBytes / DigitsOfNumber)
+            .Select(_ => own.NextUInt64().ToString("x16", CultureInfo.InvariantCulture)));
 
     private async Task MigrateAsync(SizedDatabase database, ClientWaits waits, CancellationToken cancellation)
     {
@@ -146,8 +144,8 @@ internal sealed class SizedCluster(string root, double gigabytes, MachineNetwork
                     cancellation);
             }
         });
-        await MeasureAsync("during CREATE INDEX", LeastWait, () => database.WriteAsync(
-            0, ["CREATE INDEX IF NOT EXISTS items_kind ON items(kind, id)"], cancellation));
+        await MeasureAsync("during CREATE INDEX", LeastWait, () => database.WriteLongAsync(
+            "CREATE INDEX IF NOT EXISTS items_kind ON items(kind, id)", cancellation));
         _figures.Add(new Figure("a new node votes after, s", await joining, LeastTime));
 
         async Task<double> JoinAsync()

@@ -8,6 +8,8 @@ namespace Graft.Chaos;
 /// <param name="members">How many of them, from the first on, take calls for the whole cluster.</param>
 internal sealed class SizedDatabase(IReadOnlyList<Uri> nodes, int members) : IDisposable
 {
+    private const string WritePath = "db/execute?timeout=10m";
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromMinutes(20) };
@@ -18,13 +20,13 @@ internal sealed class SizedDatabase(IReadOnlyList<Uri> nodes, int members) : IDi
     /// <param name="place">Which node is asked first.</param>
     /// <param name="statement">SQL, and what its parameters are.</param>
     /// <param name="cancellation">Gives up.</param>
-    internal Task WriteAsync(int place, object[] statement, CancellationToken cancellation) => InsistAsync(
-        place,
-        node => new HttpRequestMessage(HttpMethod.Post, new Uri(node, "db/execute?timeout=10m&step_budget=100000000"))
-        {
-            Content = JsonContent.Create(new[] { statement }),
-        },
-        cancellation);
+    internal Task WriteAsync(int place, object[] statement, CancellationToken cancellation) =>
+        PostAsync(place, WritePath, statement, cancellation);
+
+    /// <summary>Runs a statement that may need more steps than usual.</summary>
+    /// <remarks>A node takes such writes one at a time, so many clients that sent them would wait in line.</remarks>
+    internal Task WriteLongAsync(string sql, CancellationToken cancellation) =>
+        PostAsync(0, $"{WritePath}&step_budget=100000000", [sql], cancellation);
 
     /// <summary>Asks for one value, of all that was written before.</summary>
     internal Task<string> ReadAsync(int place, string sql, CancellationToken cancellation) => InsistAsync(
@@ -80,6 +82,15 @@ internal sealed class SizedDatabase(IReadOnlyList<Uri> nodes, int members) : IDi
 
     private static string QueryOf(string level, string sql) =>
         $"db/query?level={level}&timeout=10m&db_timeout=10m&q={Uri.EscapeDataString(sql)}";
+
+    private Task<string> PostAsync(int place, string path, object[] statement, CancellationToken cancellation) =>
+        InsistAsync(
+            place,
+            node => new HttpRequestMessage(HttpMethod.Post, new Uri(node, path))
+            {
+                Content = JsonContent.Create(new[] { statement }),
+            },
+            cancellation);
 
     private async Task<string> InsistAsync(
         int place, Func<Uri, HttpRequestMessage> newRequest, CancellationToken cancellation)
