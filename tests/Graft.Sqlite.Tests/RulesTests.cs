@@ -126,6 +126,7 @@ public sealed class RulesTests
     [Theory]
     [InlineData(1, "fe835f76bf11a9618ad5bc73cf71d01e")]
     [InlineData(2, "3fcca211c42afe8354215fcb1106759d")]
+    [InlineData(3, "41ff9adbe060875f4340af433ba8ba65")]
     public void NodesKnowTheRulesOfAReleaseByTheSameFingerprint(int number, string fingerprint)
     {
         SqliteLibrary library = SqliteLibrary.Load(null);

@@ -56,11 +56,25 @@ internal sealed record SqlRules
         ValueLevelMax = 7,
     };
 
-    /// <summary>Not released yet, so it may still change.</summary>
+    /// <summary>What the third release decides.</summary>
     internal static readonly SqlRules Third = Second with
     {
         Number = 3,
-        ReleasedAs = null,
+
+        // The list of its properties, as builds before the release know it.
+        ReleasedAs = "SqlRules { Number = 3, AddsVirtualTables = True, AgreesOnTimeZone = True, "
+            + "ChecksLongTexts = True, ComparesBrokenRows = True, ComparesIndexes = True, "
+            + "ComparesInsertedColumns = True, ChecksAddedColumns = True, BoundsCollectedTexts = True, "
+            + "DropsStatistics = True, ExpectsRowCounts = True, FollowsClock = True, FunctionArgumentsMax = 1000, "
+            + "HasDecimals = True, HasLocalTime = True, HidesConditions = True, HasOwnSubstring = True, "
+            + "HidesOwnTables = True, JudgesKeysByStatement = True, JudgesOpenedTables = True, "
+            + "KeepsLongPieces = True, KeepsLevels = True, KeepsLocalesInIndexes = True, KeepsRowIds = True, "
+            + "LeavesOutStatistics = True, LeavesUnopenedIndexes = True, MarksSubtypes = True, ReadsAsSqlite = True, "
+            + "MergesByCommand = True, PreparesTwice = True, ReadsVirtualTables = True, SqlBytesMax = 67108864, "
+            + "StepsOfUpkeep = 32, SwitchesForeignKeys = True, TakesCounters = True, "
+            + "SwitchesRecursiveTriggers = True, TakesParts = True, TakesSettings = True, TakesTransactions = True, "
+            + "TellsJournal = True, TellsResults = True, TrustsSchema = True, UndoesWholeStatements = True, "
+            + "ValueLevelMax = 7 }",
         ComparesBrokenRows = true,
         ComparesIndexes = true,
         BoundsCollectedTexts = true,
