@@ -117,6 +117,24 @@ public sealed class HistoryCheckerTests
         Assert.NotEmpty(HistoryChecker.Check([first with { Result = [2] }, unknown, second with { Result = [1] }]));
     }
 
+    /// <summary>Found by ./chaos --layer start --seed 103. Clients go on while a round is judged.</summary>
+    [Fact]
+    public void A_read_may_find_a_write_that_is_still_under_way_but_not_one_that_then_fails()
+    {
+        string file = Path.GetTempFileName();
+        using (var history = new History(file))
+        {
+            history.Begin(Write(1, 10, 0));
+            history.Add(Read(1, 20, 30) with { Client = "other" });
+            Assert.Empty(HistoryChecker.Check(history.ToJudge));
+
+            history.Add(Write(1, 10, 40) with { Outcome = Operation.Failed });
+            Assert.NotEmpty(HistoryChecker.Check(history.ToJudge));
+        }
+
+        File.Delete(file);
+    }
+
     private static Operation Write(long value, long begin, long end) => New("write", value, begin, end);
 
     private static Operation Append(long value, long begin, long end) => New("append", value, begin, end);

@@ -3,7 +3,7 @@ using Graft.Testing;
 
 const int Misused = 2;
 
-if (args is ["--help" or "-h"])
+if (args is [.., "--help" or "-h"])
 {
     Console.WriteLine(ChaosOptions.Usage);
     return 0;
@@ -22,8 +22,20 @@ catch (FormatException wrong)
 
 if (options.Judged is { } file)
 {
-    string[] wrong = [.. HistoryChecker.Check(History.Read(file))];
-    Console.WriteLine(wrong.Length == 0 ? "passed" : string.Join('\n', wrong));
+    IReadOnlyList<Operation> calls;
+    try
+    {
+        calls = HistoryFile.Read(File.ReadLines(file));
+    }
+    catch (Exception unread) when (unread is FormatException or IOException or UnauthorizedAccessException)
+    {
+        await Console.Error.WriteLineAsync($"{file} can't be judged: {unread.Message}");
+        await Console.Error.WriteLineAsync("docs/internals/chaos.md describes the format.");
+        return Misused;
+    }
+
+    string[] wrong = [.. HistoryChecker.Check(calls)];
+    Console.WriteLine(wrong.Length == 0 ? $"passed: {calls.Count} calls" : string.Join('\n', wrong));
     return wrong.Length == 0 ? 0 : 1;
 }
 

@@ -78,11 +78,12 @@ internal sealed class DatabaseClient(
 
     private async Task<Operation> WriteAsync(string kind, string key, long value, IReadOnlyList<string> sql)
     {
-        long begin = History.Now;
+        var begun = new Operation { Client = name, Kind = kind, Key = key, Value = value, Begin = History.Now };
+        history.Begin(begun);
         Answer answer = await database.WriteAsync(sql);
-        var made = new Operation
+        Operation made = begun with
         {
-            Client = name, Kind = kind, Key = key, Value = value, Begin = begin, End = History.Now,
+            End = History.Now,
             Outcome = answer.Outcome, Why = answer.Why.Length > 0 ? answer.Why : null,
             Result = answer.Values.Count > 0 ? answer.Numbers : null,
         };

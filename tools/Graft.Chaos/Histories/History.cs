@@ -12,6 +12,7 @@ internal sealed class History : IDisposable
 
     private readonly Lock _gate = new();
     private readonly List<Operation> _all = [];
+    private readonly Dictionary<string, Operation> _underWay = new(StringComparer.Ordinal);
     private readonly StreamWriter _file;
 
     /// <param name="path">The file.</param>
@@ -32,18 +33,35 @@ internal sealed class History : IDisposable
         }
     }
 
+    /// <summary>What is there by now, and the writes that are under way. Others may have read these already.</summary>
+    internal IReadOnlyList<Operation> ToJudge
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _all, .. _underWay.Values];
+            }
+        }
+    }
+
     public void Dispose() => _file.Dispose();
 
-    /// <summary>Reads a file.</summary>
-    /// <exception cref="JsonException">A line isn't an operation.</exception>
-    internal static IReadOnlyList<Operation> Read(string path) =>
-        [.. File.ReadLines(path).Select(static line => JsonSerializer.Deserialize<Operation>(line, Format)!)];
+    /// <summary>Notes a write before it's sent. Its outcome is unknown until its client adds it.</summary>
+    internal void Begin(Operation write)
+    {
+        lock (_gate)
+        {
+            _underWay[write.Client] = write with { End = write.Begin, Outcome = Operation.Unknown };
+        }
+    }
 
     internal void Add(Operation operation)
     {
         string line = JsonSerializer.Serialize(operation, Format);
         lock (_gate)
         {
+            _underWay.Remove(operation.Client);
             _all.Add(operation);
             _file.Write($"{line}\n");
             _file.Flush();

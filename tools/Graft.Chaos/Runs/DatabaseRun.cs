@@ -175,7 +175,7 @@ internal sealed class DatabaseRun : LayerRun
             }
         }
 
-        foreach (string wrong in HistoryChecker.Check(_history.All))
+        foreach (string wrong in HistoryChecker.Check(_history.ToJudge))
         {
             Findings.Add($"{when}: {wrong}");
         }

@@ -1,0 +1,102 @@
+using System.Text.Json;
+
+namespace Graft.Chaos;
+
+/// <summary>Reads a history that anybody may have written (docs/internals/chaos.md).</summary>
+/// <remarks>The checkers skip calls that they don't know, so a history with a typing mistake would pass.</remarks>
+internal sealed class HistoryFile
+{
+    private static readonly JsonSerializerOptions Format = new() { RespectNullableAnnotations = true };
+
+    private static readonly string[] Fields = ["client", "kind", "key", "begin", "end", "outcome"];
+
+    // What a key is, by the kinds of its calls.
+    private static readonly Dictionary<string, string> Types = new(StringComparer.Ordinal)
+    {
+        ["write"] = "register",
+        ["read"] = "register",
+        ["append"] = "list",
+        ["items"] = "list",
+        ["add"] = "set",
+        ["elements"] = "set",
+        ["balances"] = "sum",
+        ["take"] = "lock",
+    };
+
+    private readonly Dictionary<string, string> _typesOfKeys = new(StringComparer.Ordinal);
+    private readonly HashSet<(string Key, long? Value)> _written = [];
+
+    /// <summary>Reads all calls. Empty lines are skipped.</summary>
+    /// <exception cref="FormatException">There is no call, or a line is wrong. The message has its number.</exception>
+    internal static IReadOnlyList<Operation> Read(IEnumerable<string> lines)
+    {
+        var file = new HistoryFile();
+        List<Operation> calls = [];
+        foreach ((int place, string line) in lines.Index().Where(static each => !string.IsNullOrWhiteSpace(each.Item)))
+        {
+            try
+            {
+                calls.Add(file.Check(Parse(line)));
+            }
+            catch (FormatException wrong)
+            {
+                throw new FormatException($"line {place + 1}: {wrong.Message}", wrong);
+            }
+        }
+
+        return calls.Count > 0 ? calls : throw new FormatException("it has no calls");
+    }
+
+    private static Operation Parse(string line)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(line);
+            JsonElement call = document.RootElement;
+            if (call.ValueKind != JsonValueKind.Object)
+            {
+                throw new FormatException("expected a JSON object");
+            }
+
+            return Array.Find(Fields, field => !call.TryGetProperty(field, out _)) is { } missing
+                ? throw new FormatException($"the field {missing} is missing")
+                : call.Deserialize<Operation>(Format)!;
+        }
+        catch (JsonException wrong)
+        {
+            throw new FormatException(
+                wrong.Path is null ? "it isn't complete JSON"
+                    : $"{wrong.Path} has the wrong type: value, begin and end are whole numbers, result is a list of "
+                        + "them, and the others are texts",
+                wrong);
+        }
+    }
+
+    private Operation Check(Operation call)
+    {
+        if (!Types.TryGetValue(call.Kind, out string? type))
+        {
+            throw new FormatException($"the kind is '{call.Kind}'; expected one of {string.Join(", ", Types.Keys)}");
+        }
+
+        _typesOfKeys.TryAdd(call.Key, type);
+        string? why = call switch
+        {
+            _ when _typesOfKeys[call.Key] != type =>
+                $"{call.Kind} is for a {type}, but '{call.Key}' is a {_typesOfKeys[call.Key]}",
+            { Outcome: not (Operation.Ok or Operation.Failed or Operation.Unknown) } =>
+                $"the outcome is '{call.Outcome}'; expected ok, failed or unknown",
+            _ when call.End < call.Begin => "the call ends before it begins",
+            { Kind: "write" or "append" or "add", Value: null } => $"{call.Kind} needs a value",
+            { Kind: "write", Value: 0 } => "the value 0 stands for a register that wasn't written; use another one",
+            { Kind: "write" or "append" } when !_written.Add((call.Key, call.Value)) =>
+                $"{call.Value} was written to '{call.Key}' before; each write needs another value",
+            { Kind: "items" or "elements" or "balances" or "take", Outcome: Operation.Ok, Result: null } =>
+                $"{call.Kind} needs a result",
+            { Kind: "read", Result.Count: > 1 } or { Kind: "take", Result.Count: not 1 } =>
+                $"the result of {call.Kind} has {call.Result.Count} numbers; expected one",
+            _ => null,
+        };
+        return why is null ? call : throw new FormatException(why);
+    }
+}
