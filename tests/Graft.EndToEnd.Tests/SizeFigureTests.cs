@@ -37,7 +37,7 @@ public sealed class SizeFigureTests
     [Theory]
     [InlineData(1, 0, "0 rows")]
     [InlineData(1, 100_000_000, "rows of 10 bytes")]
-    [InlineData(1, 1_000, "rows of 1000000 bytes")]
+    [InlineData(100, 10, "rows of 10000000000 bytes")]
     public void Rows_that_dont_fit_the_size_are_refused(double gigabytes, int rows, string said)
     {
         FormatException refused = Assert.Throws<FormatException>(() => DatabaseSize.Of(gigabytes, rows));

@@ -27,7 +27,7 @@ internal sealed record ChaosOptions
                              faster than the data. Each of four nodes needs six times the size on the disk
           --rows N           with --gigabytes: how many rows the table has; a million for each gigabyte unless given.
                              There is one client for each 10,000 rows
-          --judge FILE       judge a history that was kept, and nothing else
+          --judge FILE       judges a history.jsonl of --layer start again, and does nothing else
         """;
 
     private static readonly string[] Layers = ["run", "start"];
@@ -86,20 +86,18 @@ internal sealed record ChaosOptions
         for (int place = 0; place < arguments.Length; place += 2)
         {
             string name = arguments[place];
-            string value = place + 1 < arguments.Length
+            string value = place + 1 < arguments.Length && arguments[place + 1].Length > 0
                 ? arguments[place + 1]
                 : throw new FormatException($"{name} needs a value.");
             options = name switch
             {
                 "--layer" when value is "run" or "start" => options with { Layer = value },
-                "--minutes" when double.TryParse(value, CultureInfo.InvariantCulture, out double minutes)
-                    && minutes > 0 => options with { Minutes = minutes },
+                "--minutes" when IsPositive(value, out double minutes) => options with { Minutes = minutes },
                 "--seed" when ulong.TryParse(value, CultureInfo.InvariantCulture, out ulong seed) =>
                     options with { Seed = seed },
                 "--network" when value is "namespaces" or "loopback" =>
                     options with { HasNamespaces = value == "namespaces" },
-                "--gigabytes" when double.TryParse(value, CultureInfo.InvariantCulture, out double size)
-                    && size > 0 => options with { Gigabytes = size },
+                "--gigabytes" when IsPositive(value, out double size) => options with { Gigabytes = size },
                 "--rows" when int.TryParse(value, CultureInfo.InvariantCulture, out int rows) =>
                     options with { Rows = rows },
                 "--judge" => options with { Judged = value },
@@ -131,4 +129,9 @@ internal sealed record ChaosOptions
             ? options with { Size = DatabaseSize.Of(gigabytes, options.Rows) }
             : options;
     }
+
+    // Without separators of thousands: 0,5 would be 5.
+    private static bool IsPositive(string text, out double number) =>
+        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out number)
+        && number > 0 && double.IsFinite(number);
 }

@@ -16,10 +16,10 @@ internal sealed record DatabaseSize(double Gigabytes, long Rows)
 
     // What a row takes beside its text: its id, its header, its entry in the index.
     private const int OtherBytesOfRow = 40;
-    private const int TextBytesMin = 16;
+    private const int RowBytesMin = 50;
 
     // The rows of one request have to fit into it.
-    private const int TextBytesMax = 2_000;
+    private const int RowBytesMax = 2_000;
 
     internal int Clients => (int)Math.Max(1, Rows / RowsOfClient);
 
@@ -34,15 +34,19 @@ internal sealed record DatabaseSize(double Gigabytes, long Rows)
     /// <exception cref="FormatException">The rows would be too short or too long.</exception>
     internal static DatabaseSize Of(double gigabytes, int? rows)
     {
-        var size = new DatabaseSize(gigabytes, rows ?? (long)Math.Round(gigabytes * RowsOfGigabyte));
-        if (size.Rows is < Factor or > int.MaxValue)
+        double count = rows ?? Math.Round(gigabytes * RowsOfGigabyte);
+        if (count is < Factor or > int.MaxValue)
         {
-            throw new FormatException($"That gives {size.Rows} rows. The table can have {Factor} to {int.MaxValue}.");
+            throw new FormatException(string.Create(
+                CultureInfo.InvariantCulture, $"That gives {count} rows. A table has {Factor} to {int.MaxValue}."));
         }
 
-        return size.TextBytes is >= TextBytesMin and <= TextBytesMax ? size : throw new FormatException(
-            $"That gives rows of {(long)size.TextBytes + OtherBytesOfRow} bytes. A row can have "
-                + $"{TextBytesMin + OtherBytesOfRow} to {TextBytesMax + OtherBytesOfRow}: change --rows.");
+        double bytes = Math.Round(gigabytes * Giga / count);
+        return bytes is >= RowBytesMin and <= RowBytesMax
+            ? new DatabaseSize(gigabytes, (long)count)
+            : throw new FormatException(string.Create(
+                CultureInfo.InvariantCulture,
+                $"That gives rows of {bytes} bytes. A row has {RowBytesMin} to {RowBytesMax}: change --rows."));
     }
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Gigabytes:0.######} GB");

@@ -123,8 +123,8 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
     }
 
     private string NewPayload(SeededRandom own) => string.Concat(
-        Enumerable.Range(0, size.TextBytes / DigitsOfNumber)
-            .Select(_ => own.NextUInt64().ToString("x16", CultureInfo.InvariantCulture)));
+        Enumerable.Range(0, (size.TextBytes + DigitsOfNumber - 1) / DigitsOfNumber)
+            .Select(_ => own.NextUInt64().ToString("x16", CultureInfo.InvariantCulture)))[..size.TextBytes];
 
     private async Task MigrateAsync(SizedDatabase database, ClientWaits waits, CancellationToken cancellation)
     {
