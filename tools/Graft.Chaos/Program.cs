@@ -25,7 +25,7 @@ if (options.Judged is { } file)
     IReadOnlyList<Operation> calls;
     try
     {
-        calls = HistoryFile.Read(File.ReadLines(file));
+        calls = HistoryFile.Read(await File.ReadAllLinesAsync(file));
     }
     catch (Exception unread) when (unread is FormatException or IOException or UnauthorizedAccessException)
     {
