@@ -107,10 +107,20 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
 
         Tell("written to");
         int leader = await _nodes.FindLeaderAsync();
-        Task cut = _http.PostAsync(UrlOf(leader, "/snapshot"), null, _nodes.Bound);
+        Task<HttpResponseMessage> cut = _http.PostAsync(UrlOf(leader, "/snapshot"), null, _nodes.Bound);
         await Task.Delay(100, _nodes.Bound);
         await _nodes[leader].KillAsync();
-        await Assert.ThrowsAnyAsync<HttpRequestException>(() => cut);
+        try
+        {
+            // The snapshot of a small database can be complete before the kill.
+            using HttpResponseMessage early = await cut;
+            Assert.True(!isLarge && early.IsSuccessStatusCode, $"The snapshot was answered {early.StatusCode}.");
+        }
+        catch (HttpRequestException)
+        {
+            // The kill has cut it off.
+        }
+
         await _nodes.RestartAsync(leader);
         Tell("leader killed in its snapshot, and back");
         for (int node = 0; node < 3; node++)
@@ -134,8 +144,16 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
         HttpWriter[] clients = [.. Enumerable.Range(0, Writers).Select(id => new HttpWriter(id, servers, hasKeys: true, random.Fork(), longest: 20_000))];
         using var stop = new CancellationTokenSource();
         Task writing = Task.WhenAll(clients.Select(client => Task.Run(() => client.RunAsync(stop.Token, _nodes.Bound), _nodes.Bound)));
-        await change();
-        await stop.CancelAsync();
+        try
+        {
+            await change();
+        }
+        finally
+        {
+            // Otherwise the clients of a failed test would take the processor from all later tests.
+            await stop.CancelAsync();
+        }
+
         await writing;
         Tell($"{clients.Sum(static each => each.Done)} writes, the slowest in {clients.Max(static each => each.Slowest).TotalSeconds:0.0} s");
         foreach ((int id, HttpWriter client) in clients.Index())
