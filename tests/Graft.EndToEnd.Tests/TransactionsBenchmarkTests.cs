@@ -53,8 +53,9 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
         Directory.Delete(_root, recursive: true);
     }
 
+    // On a busy machine a shorter time can pass without a commit.
     private void Start(params string[] options) => _benchmark = ExampleProcess.Start(
-        "Graft.Bench", ["transactions", "--dir", _root, "--seconds", "0.3", "--rounds", "1", "--json", .. options]);
+        "Graft.Bench", ["transactions", "--dir", _root, "--seconds", "1.5", "--rounds", "1", "--json", .. options]);
 
     private async Task<double> NumberAsync(string property) => double.Parse(
         (await _benchmark!.ReadAsync($"\"{property}\": ", _bound.Token)).TrimEnd(','), CultureInfo.InvariantCulture);
