@@ -13,7 +13,9 @@ internal sealed class Counts(byte[] data)
     {
         // Where in the method, what is counted, how many numbers follow, and a field whose meaning depends on the kind.
         var head = new long[4];
-        long number = 0, lastType = 0, lastMethod = 0;
+        long number = 0,
+            lastType = 0,
+            lastMethod = 0;
         while (true)
         {
             long changed = Next();

@@ -27,18 +27,26 @@ internal sealed class Profile(Recording recording)
     /// <returns>Whether it's in the profile.</returns>
     internal bool TryAdd(ulong id, bool isGeneric)
     {
-        if (!recording.Methods.TryGetValue(id, out LoadedMethod? loaded)
+        if (
+            !recording.Methods.TryGetValue(id, out LoadedMethod? loaded)
             || !recording.Types.TryGetValue(loaded.Type, out LoadedType? owner)
             || owner.Arguments.Length + loaded.Arguments.Length > 0 != isGeneric
             || (!isGeneric && !recording.Counts.ContainsKey(id))
-            || Method(id) is not { } method)
+            || Method(id) is not { } method
+        )
         {
             return false;
         }
 
         string first = method.Assemblies[0];
-        string name = string.Concat(method.Assemblies.Distinct().Order(StringComparer.Ordinal)
-            .Where(each => each != first).Prepend(first).Select(static each => each + ";"));
+        string name = string.Concat(
+            method
+                .Assemblies.Distinct()
+                .Order(StringComparer.Ordinal)
+                .Where(each => each != first)
+                .Prepend(first)
+                .Select(static each => each + ";")
+        );
         if (!_groups.TryGetValue(name, out InstructionEncoder group))
         {
             _groups.Add(name, group = new(new BlobBuilder()));
@@ -52,7 +60,8 @@ internal sealed class Profile(Recording recording)
             new Counts(counts.ToArray()).CopyTo(
                 group,
                 each => Type(each) is { } type ? _references.Token(type.Value) : default,
-                each => Method(each)?.Value ?? default);
+                each => Method(each)?.Value ?? default
+            );
             group.LoadString(Metadata.GetOrAddUserString("InstrumentationDataEnd"));
         }
 
@@ -81,11 +90,21 @@ internal sealed class Profile(Recording recording)
         string file = Path.GetFileName(path);
         Metadata.AddModule(0, Metadata.GetOrAddString(file), Metadata.GetOrAddGuid(id.Guid), default, default);
         Metadata.AddAssembly(Metadata.GetOrAddString(file), new Version(0, 0), default, default, default, default);
-        Metadata.AddTypeDefinition(default, default, Metadata.GetOrAddString("<Module>"), default,
-            MetadataTokens.FieldDefinitionHandle(1), MetadataTokens.MethodDefinitionHandle(1));
+        Metadata.AddTypeDefinition(
+            default,
+            default,
+            Metadata.GetOrAddString("<Module>"),
+            default,
+            MetadataTokens.FieldDefinitionHandle(1),
+            MetadataTokens.MethodDefinitionHandle(1)
+        );
         var image = new BlobBuilder();
-        new ManagedPEBuilder(PEHeaderBuilder.CreateLibraryHeader(), new MetadataRootBuilder(Metadata), _bodies.Builder,
-            deterministicIdProvider: _ => id).Serialize(image);
+        new ManagedPEBuilder(
+            PEHeaderBuilder.CreateLibraryHeader(),
+            new MetadataRootBuilder(Metadata),
+            _bodies.Builder,
+            deterministicIdProvider: _ => id
+        ).Serialize(image);
 
         File.Delete(path);
         using ZipArchive archive = ZipFile.Open(path, ZipArchiveMode.Create);
@@ -94,9 +113,15 @@ internal sealed class Profile(Recording recording)
         using Stream content = entry.Open();
         image.WriteContentTo(content);
 
-        MethodDefinitionHandle Add(string name, InstructionEncoder instructions) => Metadata.AddMethodDefinition(
-            MethodAttributes.Public | MethodAttributes.Static, MethodImplAttributes.IL, Metadata.GetOrAddString(name),
-            noParameters, _bodies.AddMethodBody(instructions), default);
+        MethodDefinitionHandle Add(string name, InstructionEncoder instructions) =>
+            Metadata.AddMethodDefinition(
+                MethodAttributes.Public | MethodAttributes.Static,
+                MethodImplAttributes.IL,
+                Metadata.GetOrAddString(name),
+                noParameters,
+                _bodies.AddMethodBody(instructions),
+                default
+            );
     }
 
     private Found<EntityHandle>? Method(ulong id)
@@ -111,12 +136,14 @@ internal sealed class Profile(Recording recording)
 
     private Found<EntityHandle>? FindMethod(ulong id)
     {
-        if (!recording.Methods.TryGetValue(id, out LoadedMethod? method)
+        if (
+            !recording.Methods.TryGetValue(id, out LoadedMethod? method)
             || MetadataTokens.EntityHandle(method.Token) is not { Kind: HandleKind.MethodDefinition } token
             || token.IsNil
             || Type(method.Type) is not { } owner
             || owner.Value[0] is not (ValueType or Class or GenericInstance)
-            || recording.Module(recording.Types[method.Type].Module) is not { } module)
+            || recording.Module(recording.Types[method.Type].Module) is not { } module
+        )
         {
             return null;
         }
@@ -128,8 +155,11 @@ internal sealed class Profile(Recording recording)
             return null;
         }
 
-        EntityHandle handle = Metadata.AddMemberReference(_references.Token(owner.Value),
-            Metadata.GetOrAddString(module.GetString(definition.Name)), Metadata.GetOrAddBlob(signature));
+        EntityHandle handle = Metadata.AddMemberReference(
+            _references.Token(owner.Value),
+            Metadata.GetOrAddString(module.GetString(definition.Name)),
+            Metadata.GetOrAddBlob(signature)
+        );
         List<string> assemblies = [References.Name(module), .. owner.Assemblies];
         if (method.Arguments.Length > 0)
         {
@@ -158,22 +188,29 @@ internal sealed class Profile(Recording recording)
         List<string> assemblies = [];
         if (type.IsArray || type.Element is ByReference or (byte)SignatureTypeCode.Pointer)
         {
-            return type.Element != (byte)SignatureTypeCode.Array
-                && type.Arguments is [ulong of] && Type(of) is { } element
+            return
+                type.Element != (byte)SignatureTypeCode.Array && type.Arguments is [ulong of] && Type(of) is { } element
                 ? new([type.Element, .. element.Value], element.Assemblies)
                 : null;
         }
 
-        if (MetadataTokens.EntityHandle(type.Token) is not { Kind: HandleKind.TypeDefinition, IsNil: false } token
+        if (
+            MetadataTokens.EntityHandle(type.Token) is not { Kind: HandleKind.TypeDefinition, IsNil: false } token
             || type.Element == (byte)SignatureTypeCode.FunctionPointer
-            || recording.Module(type.Module) is not { } module)
+            || recording.Module(type.Module) is not { } module
+        )
         {
             return null;
         }
 
         TypeReferenceHandle reference = _references.Type(module, (TypeDefinitionHandle)token);
-        if (type.Element is 0 or > (byte)SignatureTypeCode.Double and not
-            ((byte)SignatureTypeCode.IntPtr or (byte)SignatureTypeCode.UIntPtr) && !_references.IsAnyClass(reference))
+        if (
+            type.Element
+                is 0
+                    or > (byte)SignatureTypeCode.Double
+                    and not ((byte)SignatureTypeCode.IntPtr or (byte)SignatureTypeCode.UIntPtr)
+            && !_references.IsAnyClass(reference)
+        )
         {
             assemblies.Add(References.Name(module));
         }

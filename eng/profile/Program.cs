@@ -20,4 +20,3 @@ foreach ((string path, bool isGeneric) in new[] { (args[1], false), (args[2], tr
 }
 
 return 0;
-

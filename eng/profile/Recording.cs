@@ -45,8 +45,13 @@ internal sealed class Recording
                 }
 
                 bool isArray = (type.Flags & TypeFlags.Array) != 0;
-                recording.Types[type.TypeID] =
-                    new(type.ModuleID, type.TypeNameID, type.CorElementType, isArray, arguments);
+                recording.Types[type.TypeID] = new(
+                    type.ModuleID,
+                    type.TypeNameID,
+                    type.CorElementType,
+                    isArray,
+                    arguments
+                );
             }
         };
         source.Clr.MethodMethodDetails += method =>
@@ -78,9 +83,10 @@ internal sealed class Recording
     {
         if (!_modules.TryGetValue(id, out MetadataReader? module))
         {
-            module = _paths.TryGetValue(id, out string? path) && File.Exists(path)
-                ? new PEReader(new MemoryStream(File.ReadAllBytes(path))).GetMetadataReader()
-                : null;
+            module =
+                _paths.TryGetValue(id, out string? path) && File.Exists(path)
+                    ? new PEReader(new MemoryStream(File.ReadAllBytes(path))).GetMetadataReader()
+                    : null;
             _modules.Add(id, module);
         }
 

@@ -25,8 +25,9 @@ internal sealed class References
             _ => default,
         };
         return module.GetString(name) == "Enum"
-            || (module.GetString(name) == "ValueType"
-                && module.GetString(module.GetTypeDefinition(type).Name) != "Enum");
+            || (
+                module.GetString(name) == "ValueType" && module.GetString(module.GetTypeDefinition(type).Name) != "Enum"
+            );
     }
 
     /// <summary>Whether it's the runtime's name for any class, for which code is shared.</summary>
@@ -53,7 +54,8 @@ internal sealed class References
     {
         TypeDefinition type = module.GetTypeDefinition(handle);
         string name = module.GetString(type.Name);
-        EntityHandle scope = type.GetDeclaringType() is { IsNil: false } outer ? Type(module, outer)
+        EntityHandle scope = type.GetDeclaringType() is { IsNil: false } outer
+            ? Type(module, outer)
             : Assembly(name == "__Canon" ? "System.Private.Canon" : Name(module));
         return Type(scope, module.GetString(type.Namespace), name);
     }
@@ -62,9 +64,10 @@ internal sealed class References
     {
         TypeReference type = module.GetTypeReference(handle);
         EntityHandle outer = type.ResolutionScope;
-        EntityHandle scope = outer.Kind == HandleKind.TypeReference
-            ? Type(module, (TypeReferenceHandle)outer)
-            : Assembly(module.GetString(module.GetAssemblyReference((AssemblyReferenceHandle)outer).Name));
+        EntityHandle scope =
+            outer.Kind == HandleKind.TypeReference
+                ? Type(module, (TypeReferenceHandle)outer)
+                : Assembly(module.GetString(module.GetAssemblyReference((AssemblyReferenceHandle)outer).Name));
         return Type(scope, module.GetString(type.Namespace), module.GetString(type.Name));
     }
 
@@ -73,7 +76,10 @@ internal sealed class References
         if (!_types.TryGetValue((scope, space, name), out TypeReferenceHandle handle))
         {
             handle = Metadata.AddTypeReference(
-                scope, space.Length == 0 ? default : Metadata.GetOrAddString(space), Metadata.GetOrAddString(name));
+                scope,
+                space.Length == 0 ? default : Metadata.GetOrAddString(space),
+                Metadata.GetOrAddString(name)
+            );
             _types.Add((scope, space, name), handle);
         }
 
@@ -85,7 +91,13 @@ internal sealed class References
         if (!_assemblies.TryGetValue(name, out AssemblyReferenceHandle handle))
         {
             handle = Metadata.AddAssemblyReference(
-                Metadata.GetOrAddString(name), new Version(0, 0), default, default, default, default);
+                Metadata.GetOrAddString(name),
+                new Version(0, 0),
+                default,
+                default,
+                default,
+                default
+            );
             _assemblies.Add(name, handle);
         }
 

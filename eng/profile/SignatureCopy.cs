@@ -55,9 +55,12 @@ internal ref struct SignatureCopy(MetadataReader module, BlobReader from, BlobBu
             case SignatureTypeCode.FunctionPointer:
                 return TryMethod();
             default:
-                return code <= (byte)SignatureTypeCode.String || (SignatureTypeCode)code
-                    is SignatureTypeCode.IntPtr or SignatureTypeCode.UIntPtr or SignatureTypeCode.Object
-                    or SignatureTypeCode.TypedReference;
+                return code <= (byte)SignatureTypeCode.String
+                    || (SignatureTypeCode)code
+                        is SignatureTypeCode.IntPtr
+                            or SignatureTypeCode.UIntPtr
+                            or SignatureTypeCode.Object
+                            or SignatureTypeCode.TypedReference;
         }
     }
 
@@ -76,9 +79,13 @@ internal ref struct SignatureCopy(MetadataReader module, BlobReader from, BlobBu
             return false;
         }
 
-        to.WriteCompressedInteger(CodedIndex.TypeDefOrRefOrSpec(type.Kind == HandleKind.TypeDefinition
-            ? references.Type(module, (TypeDefinitionHandle)type)
-            : references.Type(module, (TypeReferenceHandle)type)));
+        to.WriteCompressedInteger(
+            CodedIndex.TypeDefOrRefOrSpec(
+                type.Kind == HandleKind.TypeDefinition
+                    ? references.Type(module, (TypeDefinitionHandle)type)
+                    : references.Type(module, (TypeReferenceHandle)type)
+            )
+        );
         return true;
     }
 }

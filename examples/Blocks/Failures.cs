@@ -8,16 +8,20 @@ using Microsoft.AspNetCore.Diagnostics;
 internal sealed class Failures : IExceptionHandler
 {
     public async ValueTask<bool> TryHandleAsync(
-        HttpContext httpContext, Exception exception, CancellationToken cancellationToken)
+        HttpContext httpContext,
+        Exception exception,
+        CancellationToken cancellationToken
+    )
     {
         if (exception is not GraftException)
         {
             return false;
         }
 
-        httpContext.Response.StatusCode = exception is UnknownOutcomeException
-            ? StatusCodes.Status504GatewayTimeout
-            : StatusCodes.Status503ServiceUnavailable;
+        httpContext.Response.StatusCode =
+            exception is UnknownOutcomeException
+                ? StatusCodes.Status504GatewayTimeout
+                : StatusCodes.Status503ServiceUnavailable;
         await httpContext.Response.WriteAsync(exception.Message, cancellationToken);
         return true;
     }

@@ -24,12 +24,18 @@ app.MapPut("/{key}", async (string key, HttpRequest request, StoreNode node, Can
 });
 
 app.MapDelete("/{key}", (string key, HttpRequest request, StoreNode node, CancellationToken gone) =>
-    ChangeAsync(key, value: null, request, node, gone));
+    ChangeAsync(key, value: null, request, node, gone)
+);
 
 await app.RunAsync();
 
 static async Task<IResult> ChangeAsync(
-    string key, string? value, HttpRequest request, StoreNode node, CancellationToken gone)
+    string key,
+    string? value,
+    HttpRequest request,
+    StoreNode node,
+    CancellationToken gone
+)
 {
     if (!TryReadCondition(request.Headers, out ulong? expected))
     {
@@ -46,7 +52,10 @@ static bool TryReadCondition(IHeaderDictionary headers, out ulong? expected)
 {
     (string match, string noneMatch) = (headers.IfMatch.ToString(), headers.IfNoneMatch.ToString());
     bool isVersion = ulong.TryParse(match.Trim('"'), out ulong version) && version > 0;
-    expected = isVersion ? version : noneMatch == "*" ? 0 : null;
+    expected =
+        isVersion ? version
+        : noneMatch == "*" ? 0
+        : null;
     return (isVersion || match.Length == 0) && noneMatch is "" or "*" && !(isVersion && noneMatch == "*");
 }
 

@@ -2,7 +2,8 @@ using Microsoft.EntityFrameworkCore;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Services.AddDbContextPool<Theatre>(options =>
-    options.UseGraft(builder.Configuration.GetConnectionString("Theatre")));
+    options.UseGraft(builder.Configuration.GetConnectionString("Theatre"))
+);
 builder.Services.AddHealthChecks().AddDbContextCheck<Theatre>();
 WebApplication app = builder.Build();
 
@@ -14,7 +15,8 @@ await using (AsyncServiceScope scope = app.Services.CreateAsyncScope())
 app.MapHealthChecks("/health");
 
 app.MapGet("/", (Theatre theatre, CancellationToken gone) =>
-    theatre.Seats.Where(seat => seat.Guest == null).Select(seat => seat.Id).ToListAsync(gone));
+    theatre.Seats.Where(seat => seat.Guest == null).Select(seat => seat.Id).ToListAsync(gone)
+);
 
 app.MapPut("/{id:int}", async (int id, string guest, Theatre theatre, CancellationToken gone) =>
 {

@@ -5,7 +5,11 @@ using Graft.Consensus;
 using Graft.Network;
 
 // Timestamps <node, 1 to 5> [<directory> [<listen> [<a node to join>]]]. Node 1 founds the cluster, the others join it.
-if (args.Length is < 1 or > 4 || !int.TryParse(args[0], NumberStyles.None, CultureInfo.InvariantCulture, out int number) || number is < 1 or > 5)
+if (
+    args.Length is < 1 or > 4
+    || !int.TryParse(args[0], NumberStyles.None, CultureInfo.InvariantCulture, out int number)
+    || number is < 1 or > 5
+)
 {
     await Console.Error.WriteLineAsync("Which node is it? Give a number from 1 to 5.");
     return 2;
@@ -74,7 +78,9 @@ void Print(StampLog log, GroupStatus status)
 {
     string role = status.Role == Role.PreCandidate ? "CANDIDATE" : status.Role.ToString().ToUpperInvariant();
     Console.WriteLine($"INFO {number}, Roles.{role} term: {status.Term.Value}, size={log.Size}");
-    foreach (int index in new SortedSet<int> { 1, log.Size - 1, log.Size }.Where(index => index > 0 && index <= log.Size))
+    foreach (
+        int index in new SortedSet<int> { 1, log.Size - 1, log.Size }.Where(index => index > 0 && index <= log.Size)
+    )
     {
         Console.WriteLine($"DEBUG Index {index}: {log[index]}");
     }

@@ -4,7 +4,9 @@ using System.Globalization;
 internal sealed record Stamp(ulong Term, DateTime Item)
 {
     // As Python writes such an entry.
-    public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture,
-        $"Entry(term={Term}, item=datetime.datetime({Item.Year}, {Item.Month}, {Item.Day}, {Item.Hour}, {Item.Minute}, {Item.Second}, {Item.Ticks % TimeSpan.TicksPerSecond / TimeSpan.TicksPerMicrosecond}))");
+    public override string ToString() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"Entry(term={Term}, item=datetime.datetime({Item.Year}, {Item.Month}, {Item.Day}, {Item.Hour}, {Item.Minute}, {Item.Second}, {Item.Ticks % TimeSpan.TicksPerSecond / TimeSpan.TicksPerMicrosecond}))"
+        );
 }

@@ -28,15 +28,14 @@ internal sealed class StampLog : IStateMachine
 
     public ValueTask<IStateImage> CaptureAsync() => ValueTask.FromResult<IStateImage>(new Image([.. _stamps]));
 
-    public async ValueTask RestoreAsync(Stream image) => _stamps = await JsonSerializer.DeserializeAsync<List<Stamp>>(image) ?? [];
+    public async ValueTask RestoreAsync(Stream image) =>
+        _stamps = await JsonSerializer.DeserializeAsync<List<Stamp>>(image) ?? [];
 
     private sealed class Image(Stamp[] stamps) : IStateImage
     {
         public ValueTask WriteAsync(Stream image, CancellationToken cancellation) =>
             new(JsonSerializer.SerializeAsync(image, stamps, cancellationToken: cancellation));
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

@@ -30,10 +30,10 @@ app.MapPost("/word", async (HttpRequest request, CancellationToken gone) =>
 });
 
 app.MapGet("/word/", (CancellationToken gone) => AnswerAsync(async () =>
-{
-    QueryResult words = await node.Group().QueryAsync(default, cancellation: gone);
-    return Results.Text(words.Answer.Span, "text/plain", StatusCodes.Status202Accepted);
-}));
+    {
+        QueryResult words = await node.Group().QueryAsync(default, cancellation: gone);
+        return Results.Text(words.Answer.Span, "text/plain", StatusCodes.Status202Accepted);
+    }));
 
 Console.WriteLine($"{Environment.GetEnvironmentVariable("NODE_ID") ?? node.Id.ToString()} listens on {node.Address}");
 await app.RunAsync();

@@ -21,7 +21,12 @@ internal static class TinyRaft
             JoinAs = IsTrue("RAFT_VOTER") ? MemberKind.Voter : MemberKind.Learner,
             ElectionTimeout = TimeSpan.FromMilliseconds(Number("RAFT_TIMEOUT_MS", 3000)),
         };
-        foreach (string address in (Read("RAFT_JOIN") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+        foreach (
+            string address in (Read("RAFT_JOIN") ?? "").Split(
+                ',',
+                StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries
+            )
+        )
         {
             options.Join.Add(Address("RAFT_JOIN", address, everywhere: "127.0.0.1"));
         }
@@ -34,13 +39,15 @@ internal static class TinyRaft
 
         bool IsTrue(string name) => string.Equals(Read(name), "true", StringComparison.OrdinalIgnoreCase);
 
-        int Number(string name, int otherwise) => Read(name) is not { } text ? otherwise
+        int Number(string name, int otherwise) =>
+            Read(name) is not { } text ? otherwise
             : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int number) ? number
             : throw new FormatException($"{name}: '{text}' is no whole number.");
     }
 
     // As Go has it: an address without a host is that of every interface.
     private static NodeAddress Address(string name, string text, string everywhere) =>
-        NodeAddress.TryParse(text.StartsWith(':') ? everywhere + text : text, out NodeAddress address, out string error) ? address
-        : throw new FormatException($"{name}: {error}");
+        NodeAddress.TryParse(text.StartsWith(':') ? everywhere + text : text, out NodeAddress address, out string error)
+            ? address
+            : throw new FormatException($"{name}: {error}");
 }

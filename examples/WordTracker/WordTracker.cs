@@ -22,15 +22,14 @@ internal sealed class WordTracker : IStateMachine
 
     public ValueTask<IStateImage> CaptureAsync() => ValueTask.FromResult<IStateImage>(new Image([.. _words]));
 
-    public async ValueTask RestoreAsync(Stream image) => _words = await JsonSerializer.DeserializeAsync<List<string>>(image) ?? [];
+    public async ValueTask RestoreAsync(Stream image) =>
+        _words = await JsonSerializer.DeserializeAsync<List<string>>(image) ?? [];
 
     private sealed class Image(string[] words) : IStateImage
     {
         public ValueTask WriteAsync(Stream image, CancellationToken cancellation) =>
             new(JsonSerializer.SerializeAsync(image, words, cancellationToken: cancellation));
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

@@ -27,7 +27,8 @@ WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 
 // gRPC needs HTTP/2, which a server without TLS speaks only if it speaks nothing else.
 builder.WebHost.ConfigureKestrel(static kestrel =>
-    kestrel.ConfigureEndpointDefaults(static endpoint => endpoint.Protocols = HttpProtocols.Http2));
+    kestrel.ConfigureEndpointDefaults(static endpoint => endpoint.Protocols = HttpProtocols.Http2)
+);
 
 // Or there is a line for each call.
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);

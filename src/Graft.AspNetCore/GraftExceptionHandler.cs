@@ -23,7 +23,10 @@ public sealed partial class GraftExceptionHandler(ILogger<GraftExceptionHandler>
 {
     /// <inheritdoc/>
     public async ValueTask<bool> TryHandleAsync(
-        HttpContext httpContext, Exception exception, CancellationToken cancellationToken)
+        HttpContext httpContext,
+        Exception exception,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentNullException.ThrowIfNull(httpContext);
         if (StatusOf(exception) is not { } status)
@@ -34,8 +37,8 @@ public sealed partial class GraftExceptionHandler(ILogger<GraftExceptionHandler>
         LogFailure(logger, status, exception.Message);
         if (exception is OverloadedException overloaded)
         {
-            httpContext.Response.Headers.RetryAfter =
-                Math.Max(1, Math.Ceiling(overloaded.RetryAfter.TotalSeconds)).ToString(CultureInfo.InvariantCulture);
+            httpContext.Response.Headers.RetryAfter = Math.Max(1, Math.Ceiling(overloaded.RetryAfter.TotalSeconds))
+                .ToString(CultureInfo.InvariantCulture);
         }
 
         await TypedResults.Problem(statusCode: status, detail: DetailOf(status)).ExecuteAsync(httpContext);
@@ -45,30 +48,32 @@ public sealed partial class GraftExceptionHandler(ILogger<GraftExceptionHandler>
     /// <summary>Whether an exception maps to a status. All others are bugs and remain internal server errors.</summary>
     internal static bool CanHandle(Exception failure) => StatusOf(failure) is not null;
 
-    private static int? StatusOf(Exception failure) => failure switch
-    {
-        CommandRefusedException => StatusCodes.Status400BadRequest,
-        UnknownOutcomeException => StatusCodes.Status504GatewayTimeout,
-        MembershipRefusedException or SessionExpiredException => StatusCodes.Status409Conflict,
+    private static int? StatusOf(Exception failure) =>
+        failure switch
+        {
+            CommandRefusedException => StatusCodes.Status400BadRequest,
+            UnknownOutcomeException => StatusCodes.Status504GatewayTimeout,
+            MembershipRefusedException or SessionExpiredException => StatusCodes.Status409Conflict,
 
-        // The form these errors take when another node forwarded the call.
-        RejectedException { Reason: RejectReason.SessionExpired or RejectReason.MembersRefused } =>
-            StatusCodes.Status409Conflict,
-        RejectedException { Reason: RejectReason.AnswerForgotten } => StatusCodes.Status504GatewayTimeout,
-        RejectedException { Reason: RejectReason.TooLarge } => StatusCodes.Status413PayloadTooLarge,
-        RejectedException { Reason: RejectReason.Malformed } => StatusCodes.Status400BadRequest,
-        RejectedException or ReadFailedException or ApplyHaltedException => StatusCodes.Status503ServiceUnavailable,
-        _ => null,
-    };
+            // The form these errors take when another node forwarded the call.
+            RejectedException { Reason: RejectReason.SessionExpired or RejectReason.MembersRefused } =>
+                StatusCodes.Status409Conflict,
+            RejectedException { Reason: RejectReason.AnswerForgotten } => StatusCodes.Status504GatewayTimeout,
+            RejectedException { Reason: RejectReason.TooLarge } => StatusCodes.Status413PayloadTooLarge,
+            RejectedException { Reason: RejectReason.Malformed } => StatusCodes.Status400BadRequest,
+            RejectedException or ReadFailedException or ApplyHaltedException => StatusCodes.Status503ServiceUnavailable,
+            _ => null,
+        };
 
-    private static string DetailOf(int status) => status switch
-    {
-        StatusCodes.Status400BadRequest => "The request lacks a value, or has one that can't be stored.",
-        StatusCodes.Status409Conflict => "Something else has changed in the meantime. Look, and decide again.",
-        StatusCodes.Status413PayloadTooLarge => "The request is too large. Nothing happened.",
-        StatusCodes.Status504GatewayTimeout => "The request may have had an effect. Look before you repeat it.",
-        _ => "Nothing happened. You can repeat the request.",
-    };
+    private static string DetailOf(int status) =>
+        status switch
+        {
+            StatusCodes.Status400BadRequest => "The request lacks a value, or has one that can't be stored.",
+            StatusCodes.Status409Conflict => "Something else has changed in the meantime. Look, and decide again.",
+            StatusCodes.Status413PayloadTooLarge => "The request is too large. Nothing happened.",
+            StatusCodes.Status504GatewayTimeout => "The request may have had an effect. Look before you repeat it.",
+            _ => "Nothing happened. You can repeat the request.",
+        };
 
     [LoggerMessage(2301, LogLevel.Warning, "A request was answered with {Status}: {Failure}")]
     private static partial void LogFailure(ILogger logger, int status, string failure);

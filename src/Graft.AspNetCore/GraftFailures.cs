@@ -24,18 +24,20 @@ public static class GraftFailures
     {
         ArgumentNullException.ThrowIfNull(app);
         var handler = ActivatorUtilities.CreateInstance<GraftExceptionHandler>(app.ApplicationServices);
-        return app.Use(async (context, next) =>
-        {
-            try
+        return app.Use(
+            async (context, next) =>
             {
-                await next(context);
+                try
+                {
+                    await next(context);
+                }
+                catch (Exception failure)
+                    when (GraftExceptionHandler.CanHandle(failure) && !context.Response.HasStarted)
+                {
+                    context.Response.Clear();
+                    await handler.TryHandleAsync(context, failure, context.RequestAborted);
+                }
             }
-            catch (Exception failure)
-                when (GraftExceptionHandler.CanHandle(failure) && !context.Response.HasStarted)
-            {
-                context.Response.Clear();
-                await handler.TryHandleAsync(context, failure, context.RequestAborted);
-            }
-        });
+        );
     }
 }

@@ -25,11 +25,13 @@ internal static class GraftProgram
         }
         catch (DecoderFallbackException)
         {
-            return await TellAsync(new Failure(FailureCode.Usage, "what is piped in isn't UTF-8")
-            {
-                Facts = ["a file can be in another encoding: graft command -f FILE, graft import FILE"],
-                Hints = ["iconv -f windows-1252 -t utf-8 FILE | ..."],
-            });
+            return await TellAsync(
+                new Failure(FailureCode.Usage, "what is piped in isn't UTF-8")
+                {
+                    Facts = ["a file can be in another encoding: graft command -f FILE, graft import FILE"],
+                    Hints = ["iconv -f windows-1252 -t utf-8 FILE | ..."],
+                }
+            );
         }
         catch (IOException closed) when (Terminal.IsClosedOutput(closed))
         {
@@ -40,14 +42,19 @@ internal static class GraftProgram
 
         async Task<int> TellAsync(Failure failure)
         {
-            await (Invocation.WantsJson(parsed, globals, terminal) ? terminal.Error.WriteAsync(FailureText.ForScripts(failure)) : globals.Fit(parsed, terminal).ReportFailureAsync(failure));
+            await (
+                Invocation.WantsJson(parsed, globals, terminal)
+                    ? terminal.Error.WriteAsync(FailureText.ForScripts(failure))
+                    : globals.Fit(parsed, terminal).ReportFailureAsync(failure)
+            );
             return (int)failure.Code;
         }
     }
 
     /// <summary>Runs a command from within another command.</summary>
     /// <exception cref="FailureException">The command failed. The failure has not been printed.</exception>
-    internal static Task<int> RunWithinAsync(IReadOnlyList<string> typed, Terminal terminal) => InvokeAsync(Parse(typed, NewGlobals(), terminal), typed, terminal);
+    internal static Task<int> RunWithinAsync(IReadOnlyList<string> typed, Terminal terminal) =>
+        InvokeAsync(Parse(typed, NewGlobals(), terminal), typed, terminal);
 
     /// <summary>Parses a command line without running the command.</summary>
     internal static Invocation Read(IReadOnlyList<string> typed, Terminal terminal)
@@ -60,19 +67,27 @@ internal static class GraftProgram
 
     // Disable response files: an argument that starts with @ is ordinary SQL, not a file name.
     private static ParseResult Parse(IReadOnlyList<string> typed, Globals globals, Terminal terminal) =>
-        GraftTree.Build(globals, terminal, typed is [var first, ..] ? first : null, ExecVerb.IsSql(typed)).Parse([.. typed], new ParserConfiguration { ResponseFileTokenReplacer = null });
+        GraftTree
+            .Build(globals, terminal, typed is [var first, ..] ? first : null, ExecVerb.IsSql(typed))
+            .Parse([.. typed], new ParserConfiguration { ResponseFileTokenReplacer = null });
 
-    private static Task<int> InvokeAsync(ParseResult parsed, IReadOnlyList<string> typed, Terminal terminal) => (WordFlags.Of(typed, parsed) ?? ParseFailure.Of(typed, parsed)) is { } wrong
-        ? throw new FailureException(wrong)
-        : parsed.InvokeAsync(new InvocationConfiguration
-        {
-            Output = terminal.Out,
-            Error = terminal.Error,
-            EnableDefaultExceptionHandler = false,
+    private static Task<int> InvokeAsync(ParseResult parsed, IReadOnlyList<string> typed, Terminal terminal) =>
+        (WordFlags.Of(typed, parsed) ?? ParseFailure.Of(typed, parsed)) is { } wrong
+            ? throw new FailureException(wrong)
+            : parsed.InvokeAsync(
+                new InvocationConfiguration
+                {
+                    Output = terminal.Out,
+                    Error = terminal.Error,
+                    EnableDefaultExceptionHandler = false,
 
-            // In the interactive shell, Ctrl+C cancels the current statement rather than the shell. graft exec passes
-            // it to its command.
-            ProcessTerminationTimeout = parsed.CommandResult.Command.Name == ExecVerb.Name
-                || (terminal.IsInputTerminal && parsed.CommandResult.Command.Name == SqlVerb.Name) ? null : TerminationTimeout,
-        });
+                    // In the interactive shell, Ctrl+C cancels the current statement rather than the shell. graft exec passes
+                    // it to its command.
+                    ProcessTerminationTimeout =
+                        parsed.CommandResult.Command.Name == ExecVerb.Name
+                        || (terminal.IsInputTerminal && parsed.CommandResult.Command.Name == SqlVerb.Name)
+                            ? null
+                            : TerminationTimeout,
+                }
+            );
 }

@@ -51,8 +51,7 @@ internal static class GraftTree
     /// <param name="isSqlExec">
     /// Whether <c>exec</c> is followed by SQL, rather than by a program after <c>--</c>.
     /// </param>
-    internal static RootCommand Build(
-        Globals globals, Terminal terminal, string? first = null, bool isSqlExec = false)
+    internal static RootCommand Build(Globals globals, Terminal terminal, string? first = null, bool isSqlExec = false)
     {
         var root = new RootCommand(HelpText.Tagline);
         foreach (Option standard in root.Options)

@@ -68,11 +68,23 @@ public sealed record ClientOptions
     internal void Validate()
     {
         Check(!Seeds.IsDefaultOrEmpty, nameof(Seeds), "at least one address");
-        Check(DefaultTimeout > TimeSpan.Zero && DefaultTimeout <= GraftClient.TimeoutMax, nameof(DefaultTimeout), "above zero and at most a day");
-        Check(AttemptTimeout > TimeSpan.Zero && AttemptTimeout <= GraftClient.TimeoutMax, nameof(AttemptTimeout), "above zero and at most a day");
+        Check(
+            DefaultTimeout > TimeSpan.Zero && DefaultTimeout <= GraftClient.TimeoutMax,
+            nameof(DefaultTimeout),
+            "above zero and at most a day"
+        );
+        Check(
+            AttemptTimeout > TimeSpan.Zero && AttemptTimeout <= GraftClient.TimeoutMax,
+            nameof(AttemptTimeout),
+            "above zero and at most a day"
+        );
         Check(OutagePatience >= TimeSpan.Zero, nameof(OutagePatience), "zero or more");
         Check(SessionLifetime >= TimeSpan.FromSeconds(1), nameof(SessionLifetime), "a second at least");
-        Check(BackOffMin > TimeSpan.Zero && BackOffMax >= BackOffMin, nameof(BackOffMin), "above zero and at most BackOffMax");
+        Check(
+            BackOffMin > TimeSpan.Zero && BackOffMax >= BackOffMin,
+            nameof(BackOffMin),
+            "above zero and at most BackOffMax"
+        );
     }
 
     private static void Check(bool holds, string name, string expected)

@@ -20,14 +20,15 @@ public sealed record ClientSeams
 
     /// <summary>Creates the production dependencies: real sockets, the system clock and a random seed.</summary>
     /// <param name="sockets">Socket options for TLS. Plain TCP is used if omitted.</param>
-    public static ClientSeams OfMachine(SocketNetworkOptions? sockets = null) => new()
-    {
-        Network = new SocketNetwork(sockets),
+    public static ClientSeams OfMachine(SocketNetworkOptions? sockets = null) =>
+        new()
+        {
+            Network = new SocketNetwork(sockets),
 #pragma warning disable RS0030 // The only place that uses the real clock and randomness.
-        Time = TimeProvider.System,
-        Seed = Draw(Guid.NewGuid()),
+            Time = TimeProvider.System,
+            Seed = Draw(Guid.NewGuid()),
 #pragma warning restore RS0030
-    };
+        };
 
     // A Guid is system randomness except for a few fixed bits, which are at different positions in its two halves.
     // RandomNumberGenerator would load OpenSSL, which is too slow for short-lived commands.

@@ -6,7 +6,8 @@ namespace Graft.Client;
 /// The client's session with its group. Assigns sequence numbers to writes, and keeps the session alive while the
 /// client is idle.
 /// </summary>
-internal sealed class ClientSession(ClientOptions options, TimeProvider time, Nodes nodes, LeaderCalls leader) : IAsyncDisposable
+internal sealed class ClientSession(ClientOptions options, TimeProvider time, Nodes nodes, LeaderCalls leader)
+    : IAsyncDisposable
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromMilliseconds(500);
 
@@ -68,9 +69,18 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
             await deadline.PauseAsync(retryAfter > drawn ? retryAfter : drawn, cancellation);
         }
 
-        throw last ?? (_session.Id == 0
-            ? new RejectedException(RejectReason.NoLeader, $"No session with {options.Group} was opened in time. {_whyDoubted ?? leader.Why}")
-            : new RejectedException(RejectReason.TimedOut, $"{WriteSession.SpanMax} writes of this client were under way all the time."));
+        throw last
+            ?? (
+                _session.Id == 0
+                    ? new RejectedException(
+                        RejectReason.NoLeader,
+                        $"No session with {options.Group} was opened in time. {_whyDoubted ?? leader.Why}"
+                    )
+                    : new RejectedException(
+                        RejectReason.TimedOut,
+                        $"{WriteSession.SpanMax} writes of this client were under way all the time."
+                    )
+            );
     }
 
     /// <summary>Releases the sequence number of a completed write.</summary>
@@ -106,7 +116,10 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
         if (_session.Id is not 0 and ulong id && _session.IsIdle && nodes.Leader is { } line)
         {
             var call = new WriteCall(WriteForm.CloseSession, new WriteOptions { Session = id }, default);
-            await WriteAttempt.OfAsync(line.Name, line.CallAsync(CallMethod.Write, options.Group, call.Encode(), CloseTimeout, CancellationToken.None));
+            await WriteAttempt.OfAsync(
+                line.Name,
+                line.CallAsync(CallMethod.Write, options.Group, call.Encode(), CloseTimeout, CancellationToken.None)
+            );
         }
     }
 
@@ -124,9 +137,14 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
         if (!_session.TryNumber(default, out WriteOptions numbered) && _session.Id != 0)
         {
             using var late = new CancellationTokenSource(deadline.AttemptTimeout(GraftClient.TimeoutMax), time);
-            using CancellationTokenRegistration over = late.Token.UnsafeRegister(static waiter => ((TaskCompletionSource)waiter!).TrySetResult(), woken);
+            using CancellationTokenRegistration over = late.Token.UnsafeRegister(
+                static waiter => ((TaskCompletionSource)waiter!).TrySetResult(),
+                woken
+            );
             using CancellationTokenRegistration cancelled = cancellation.UnsafeRegister(
-                static waiter => ((TaskCompletionSource)waiter!).TrySetResult(), woken);
+                static waiter => ((TaskCompletionSource)waiter!).TrySetResult(),
+                woken
+            );
             await woken.Task;
             _session.TryNumber(default, out numbered);
         }
@@ -165,11 +183,17 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
         {
             WriteResult opened = await leader.SendAsync(
                 CallMethod.Write,
-                isDirect => new WriteCall(WriteForm.OpenSession, new WriteOptions { IsLocalOnly = isDirect }, lifetime).Encode(),
+                isDirect =>
+                    new WriteCall(
+                        WriteForm.OpenSession,
+                        new WriteOptions { IsLocalOnly = isDirect },
+                        lifetime
+                    ).Encode(),
                 default,
                 options.AttemptTimeout,
                 new Deadline(time, options.AttemptTimeout),
-                CancellationToken.None);
+                CancellationToken.None
+            );
             StartKeeping();
             _openPause.Reset();
             _whyDoubted = null;
@@ -227,11 +251,17 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
         {
             await leader.SendAsync(
                 CallMethod.Write,
-                isDirect => new WriteCall(WriteForm.KeepAlive, new WriteOptions { Session = id, IsLocalOnly = isDirect }, default).Encode(),
+                isDirect =>
+                    new WriteCall(
+                        WriteForm.KeepAlive,
+                        new WriteOptions { Session = id, IsLocalOnly = isDirect },
+                        default
+                    ).Encode(),
                 new WriteId(default, id, 0),
                 options.AttemptTimeout,
                 deadline,
-                cancellation);
+                cancellation
+            );
         }
         catch (RejectedException expired) when (expired.Reason == RejectReason.SessionExpired)
         {

@@ -35,5 +35,6 @@ internal readonly struct Deadline(TimeProvider time, TimeSpan allowed)
     /// Timers have millisecond resolution. A shorter delay would complete immediately, and the caller would retry in a
     /// tight loop until the deadline.
     /// </remarks>
-    internal Task PauseAsync(TimeSpan pause, CancellationToken cancellation) => Task.Delay(AttemptTimeout(pause), time, cancellation);
+    internal Task PauseAsync(TimeSpan pause, CancellationToken cancellation) =>
+        Task.Delay(AttemptTimeout(pause), time, cancellation);
 }

@@ -43,7 +43,10 @@ public sealed class GraftClient : IAsyncDisposable
         _leader = new LeaderCalls(options, _time, _nodes);
         _reads = new ReadCalls(options, _nodes, _leader);
         _session = new ClientSession(options, _time, _nodes, _leader);
-        Roster = new Roster((method, body, timeout, cancellation) => SendOnceAsync(method, body, timeout, cancellation), _time);
+        Roster = new Roster(
+            (method, body, timeout, cancellation) => SendOnceAsync(method, body, timeout, cancellation),
+            _time
+        );
     }
 
     /// <summary>
@@ -80,18 +83,26 @@ public sealed class GraftClient : IAsyncDisposable
     /// <see cref="ClientOptions.SettlesCancelledWrites"/>, the command had no effect and never will.
     /// </exception>
     public async ValueTask<WriteResult> WriteAsync(
-        ReadOnlyMemory<byte> command, TimeSpan timeout = default, CancellationToken cancellation = default)
+        ReadOnlyMemory<byte> command,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         Deadline deadline = Begin(timeout, cancellation);
         if (command.Length > WireLimits.CallBodyBytesMax - HeaderBytesMax)
         {
             throw new RejectedException(
-                RejectReason.TooLarge, $"The command has {command.Length} bytes; a call takes up to {WireLimits.CallBodyBytesMax - HeaderBytesMax}. Split it.");
+                RejectReason.TooLarge,
+                $"The command has {command.Length} bytes; a call takes up to {WireLimits.CallBodyBytesMax - HeaderBytesMax}. Split it."
+            );
         }
 
         // Many clients write only once, so the first write uses a single-write session. A regular session is opened for
         // the second.
-        if (Interlocked.Exchange(ref _hasWritten, 1) == 0 && await NameSingleAsync(deadline, cancellation) is { } single)
+        if (
+            Interlocked.Exchange(ref _hasWritten, 1) == 0
+            && await NameSingleAsync(deadline, cancellation) is { } single
+        )
         {
             try
             {
@@ -148,7 +159,11 @@ public sealed class GraftClient : IAsyncDisposable
     /// expired or the write has no sequence number.
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
-    public async ValueTask<WriteResult> ResolveAsync(WriteId write, TimeSpan timeout = default, CancellationToken cancellation = default)
+    public async ValueTask<WriteResult> ResolveAsync(
+        WriteId write,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         Deadline deadline = Begin(timeout, cancellation);
         if (write.Session == 0)
@@ -171,7 +186,10 @@ public sealed class GraftClient : IAsyncDisposable
         catch (RejectedException rejected)
         {
             // Only the fence request was rejected. The write's outcome is still unknown.
-            throw new UnknownOutcomeException($"The group couldn't be asked what became of it. {rejected.Message}", write);
+            throw new UnknownOutcomeException(
+                $"The group couldn't be asked what became of it. {rejected.Message}",
+                write
+            );
         }
     }
 
@@ -191,8 +209,11 @@ public sealed class GraftClient : IAsyncDisposable
     /// </exception>
     /// <exception cref="OperationCanceledException">The call was canceled.</exception>
     public ValueTask<QueryResult> QueryAsync(
-        ReadOnlyMemory<byte> query, ReadConsistency consistency = default, TimeSpan timeout = default, CancellationToken cancellation = default) =>
-        _reads.ReadAsync(new ReadCall(consistency, query), Begin(timeout, cancellation), cancellation);
+        ReadOnlyMemory<byte> query,
+        ReadConsistency consistency = default,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    ) => _reads.ReadAsync(new ReadCall(consistency, query), Begin(timeout, cancellation), cancellation);
 
     /// <summary>
     /// Waits until the group has a leader that is confirmed by a quorum, and a node has applied everything committed by
@@ -207,7 +228,11 @@ public sealed class GraftClient : IAsyncDisposable
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public async ValueTask WaitUntilReadyAsync(TimeSpan timeout = default, CancellationToken cancellation = default) =>
-        await _reads.ReadAsync(new ReadCall(ReadConsistency.Linearizable, null), Begin(timeout, cancellation), cancellation);
+        await _reads.ReadAsync(
+            new ReadCall(ReadConsistency.Linearizable, null),
+            Begin(timeout, cancellation),
+            cancellation
+        );
 
     /// <summary>
     /// Returns the group's leader, members and addresses as known to a responding node. The result is a hint, and is
@@ -218,7 +243,10 @@ public sealed class GraftClient : IAsyncDisposable
     /// <exception cref="ReadFailedException">No node responded in time.</exception>
     /// <exception cref="RejectedException">Only nodes of another cluster responded.</exception>
     /// <exception cref="OperationCanceledException">The call was canceled.</exception>
-    public async ValueTask<GroupInfo> DescribeAsync(TimeSpan timeout = default, CancellationToken cancellation = default)
+    public async ValueTask<GroupInfo> DescribeAsync(
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         Deadline deadline = Begin(timeout, cancellation);
         BackOff pause = _nodes.NewBackOff();
@@ -238,7 +266,10 @@ public sealed class GraftClient : IAsyncDisposable
             await deadline.PauseAsync(_nodes.NextDelay(pause), cancellation);
         }
 
-        throw new ReadFailedException(RejectReason.TimedOut, $"Nobody described {_options.Group} in time. {_leader.Why}");
+        throw new ReadFailedException(
+            RejectReason.TimedOut,
+            $"Nobody described {_options.Group} in time. {_leader.Why}"
+        );
     }
 
     /// <summary>
@@ -262,7 +293,11 @@ public sealed class GraftClient : IAsyncDisposable
     /// <exception cref="UnknownOutcomeException">The change may have been started.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled. The change's outcome is unknown.</exception>
     public async ValueTask<LogIndex> ChangeMembersAsync(
-        MembershipChange change, LogIndex? expected = null, TimeSpan timeout = default, CancellationToken cancellation = default)
+        MembershipChange change,
+        LogIndex? expected = null,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(change);
         return (await Roster.ChangeAsync(new MembersRequest(change, expected), timeout, cancellation)).Index;
@@ -282,12 +317,24 @@ public sealed class GraftClient : IAsyncDisposable
     /// <exception cref="OperationCanceledException">
     /// The wait was canceled. The transfer's outcome is unknown.
     /// </exception>
-    public async ValueTask TransferLeadershipAsync(NodeId? target = null, TimeSpan timeout = default, CancellationToken cancellation = default)
+    public async ValueTask TransferLeadershipAsync(
+        NodeId? target = null,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
-        WriteResult result = await SendOnceAsync(CallMethod.Transfer, new TransferCall(target).Encode(), timeout, cancellation);
+        WriteResult result = await SendOnceAsync(
+            CallMethod.Transfer,
+            new TransferCall(target).Encode(),
+            timeout,
+            cancellation
+        );
         if (!TransferReply.TryRead(result.Answer.Span, out TransferResult transfer))
         {
-            throw new UnknownOutcomeException("The leader answered with something else than the end of a transfer that this version knows.", default);
+            throw new UnknownOutcomeException(
+                "The leader answered with something else than the end of a transfer that this version knows.",
+                default
+            );
         }
 
         if (transfer.Outcome != TransferOutcome.Succeeded)
@@ -310,8 +357,19 @@ public sealed class GraftClient : IAsyncDisposable
     /// </exception>
     /// <exception cref="UnknownOutcomeException">The entry may still be skipped. Retrying is safe.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
-    public async Task<LogIndex> SkipAsync(LogIndex entry, TimeSpan timeout = default, CancellationToken cancellation = default) =>
-        (await SendOnceAsync(CallMethod.Write, new WriteCall(WriteForm.SkipEntry, default, new SkipCommand(entry).Encode()).Encode(), timeout, cancellation)).Index;
+    public async Task<LogIndex> SkipAsync(
+        LogIndex entry,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    ) =>
+        (
+            await SendOnceAsync(
+                CallMethod.Write,
+                new WriteCall(WriteForm.SkipEntry, default, new SkipCommand(entry).Encode()).Encode(),
+                timeout,
+                cancellation
+            )
+        ).Index;
 
     /// <summary>
     /// Closes the session and all connections. Pending calls fail as they do on a lost connection. Repeated calls do
@@ -336,7 +394,10 @@ public sealed class GraftClient : IAsyncDisposable
     // The single-write session must outlive all attempts, or the last ones would be rejected.
     private async ValueTask<WriteOptions?> NameSingleAsync(Deadline deadline, CancellationToken cancellation)
     {
-        TimeSpan lifetime = _options.SessionLifetime < SingleWrite.LifetimeMax / 2 ? _options.SessionLifetime : SingleWrite.LifetimeMax / 2;
+        TimeSpan lifetime =
+            _options.SessionLifetime < SingleWrite.LifetimeMax / 2
+                ? _options.SessionLifetime
+                : SingleWrite.LifetimeMax / 2;
         if (lifetime / 2 < deadline.Left)
         {
             return null;
@@ -351,7 +412,11 @@ public sealed class GraftClient : IAsyncDisposable
     }
 
     private async ValueTask<WriteResult> WriteAsync(
-        WriteOptions numbered, ReadOnlyMemory<byte> command, Deadline deadline, CancellationToken cancellation)
+        WriteOptions numbered,
+        ReadOnlyMemory<byte> command,
+        Deadline deadline,
+        CancellationToken cancellation
+    )
     {
         try
         {
@@ -379,22 +444,41 @@ public sealed class GraftClient : IAsyncDisposable
         {
             throw new UnknownOutcomeException(
                 $"The write was cancelled, and the group couldn't be asked what became of it. {rejected.Message}",
-                new WriteId(default, numbered.Session, numbered.Sequence));
+                new WriteId(default, numbered.Session, numbered.Sequence)
+            );
         }
     }
 
     private ValueTask<WriteResult> SendAsync(
-        WriteForm form, WriteOptions numbered, ReadOnlyMemory<byte> command, Deadline deadline, CancellationToken cancellation) =>
+        WriteForm form,
+        WriteOptions numbered,
+        ReadOnlyMemory<byte> command,
+        Deadline deadline,
+        CancellationToken cancellation
+    ) =>
         _leader.SendAsync(
             CallMethod.Write,
-            isDirect => new WriteCall(form, (Planted.AttemptsUnnumbered ? default : numbered) with { IsLocalOnly = isDirect }, command).Encode(),
+            isDirect =>
+                new WriteCall(
+                    form,
+                    (Planted.AttemptsUnnumbered ? default : numbered) with
+                    {
+                        IsLocalOnly = isDirect,
+                    },
+                    command
+                ).Encode(),
             new WriteId(default, numbered.Session, numbered.Sequence),
             _options.AttemptTimeout,
             deadline,
-            cancellation);
+            cancellation
+        );
 
-    private ValueTask<WriteResult> SendOnceAsync(ushort method, byte[] body, TimeSpan timeout, CancellationToken cancellation) =>
-        _leader.SendAsync(method, _ => body, default, TimeoutMax, Begin(timeout, cancellation), cancellation);
+    private ValueTask<WriteResult> SendOnceAsync(
+        ushort method,
+        byte[] body,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    ) => _leader.SendAsync(method, _ => body, default, TimeoutMax, Begin(timeout, cancellation), cancellation);
 
     private Deadline Begin(TimeSpan timeout, CancellationToken cancellation)
     {

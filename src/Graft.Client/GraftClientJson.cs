@@ -34,7 +34,11 @@ public static class GraftClientJson
     [RequiresUnreferencedCode(Reflection)]
     [RequiresDynamicCode(Reflection)]
     public static async ValueTask<TResult> ProposeAsync<TCommand, TResult>(
-        this GraftClient client, TCommand command, TimeSpan timeout = default, CancellationToken cancellation = default)
+        this GraftClient client,
+        TCommand command,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(client);
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(command, JsonSerializerOptions.Web);
@@ -59,8 +63,12 @@ public static class GraftClientJson
     [RequiresUnreferencedCode(Reflection)]
     [RequiresDynamicCode(Reflection)]
     public static async ValueTask<TAnswer> AskAsync<TQuery, TAnswer>(
-        this GraftClient client, TQuery query, ReadConsistency consistency = default, TimeSpan timeout = default,
-        CancellationToken cancellation = default)
+        this GraftClient client,
+        TQuery query,
+        ReadConsistency consistency = default,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(client);
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(query, JsonSerializerOptions.Web);

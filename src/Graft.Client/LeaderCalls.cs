@@ -41,7 +41,13 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
     /// <exception cref="RejectedException">The request had no effect.</exception>
     /// <exception cref="UnknownOutcomeException">The request may have taken effect.</exception>
     internal async ValueTask<WriteResult> SendAsync(
-        ushort method, Func<bool, byte[]> body, WriteId name, TimeSpan patience, Deadline deadline, CancellationToken cancellation)
+        ushort method,
+        Func<bool, byte[]> body,
+        WriteId name,
+        TimeSpan patience,
+        Deadline deadline,
+        CancellationToken cancellation
+    )
     {
         var fate = new WriteFate(Why);
         BackOff pause = nodes.NewBackOff();
@@ -52,7 +58,12 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
             if (route is null)
             {
                 ThrowIfForeign(fate);
-                fate.Judge(NoLeaderReason == RejectReason.NoQuorum ? WriteAttempt.Refused(new RejectedException(NoLeaderReason, Why)) : WriteAttempt.NotSent(Why), name);
+                fate.Judge(
+                    NoLeaderReason == RejectReason.NoQuorum
+                        ? WriteAttempt.Refused(new RejectedException(NoLeaderReason, Why))
+                        : WriteAttempt.NotSent(Why),
+                    name
+                );
                 if (IsOutageTooLong(deadline))
                 {
                     break;
@@ -64,7 +75,15 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
 
             NodeLine line = route.Line;
             WriteAttempt attempt = await WriteAttempt.OfAsync(
-                line.Name, line.CallAsync(method, options.Group, body(route.IsDirect), deadline.AttemptTimeout(patience), cancellation));
+                line.Name,
+                line.CallAsync(
+                    method,
+                    options.Group,
+                    body(route.IsDirect),
+                    deadline.AttemptTimeout(patience),
+                    cancellation
+                )
+            );
             if (attempt.Result is { } result)
             {
                 nodes.RecordSuccess(line);
@@ -117,7 +136,8 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
     /// <summary>
     /// Whether a call should stop retrying because an outage has lasted longer than the configured limit.
     /// </summary>
-    internal bool IsOutageTooLong(Deadline deadline) => NoLeaderReason is RejectReason.NoQuorum or RejectReason.TimedOut && deadline.Elapsed >= options.OutagePatience;
+    internal bool IsOutageTooLong(Deadline deadline) =>
+        NoLeaderReason is RejectReason.NoQuorum or RejectReason.TimedOut && deadline.Elapsed >= options.OutagePatience;
 
     /// <exception cref="RejectedException">
     /// All reachable nodes belong to another cluster or reject this client's credential.
@@ -131,7 +151,9 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
     }
 
     private async ValueTask<LeaderRoute?> FindAsync(Deadline deadline, CancellationToken cancellation) =>
-        nodes.Leader is { } leader ? new LeaderRoute(leader, IsDirect: true) : (await DiscoverAsync(deadline, cancellation))?.Route;
+        nodes.Leader is { } leader
+            ? new LeaderRoute(leader, IsDirect: true)
+            : (await DiscoverAsync(deadline, cancellation))?.Route;
 
     private async Task<Discovery> DiscoverOnceAsync()
     {
@@ -183,7 +205,10 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         else if (silent.Count > 0)
         {
             // Include the last errors of nodes that are in back-off, because they still apply.
-            (NoLeaderReason, Why) = (RejectReason.TimedOut, string.Join(" ", nodes.Failures() is { Length: > 0 } all ? all : silent));
+            (NoLeaderReason, Why) = (
+                RejectReason.TimedOut,
+                string.Join(" ", nodes.Failures() is { Length: > 0 } all ? all : silent)
+            );
         }
 
         return new Discovery(best, detour);
@@ -194,8 +219,15 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         string unknown = $"{line.Name} knows of no leader of {options.Group}.";
         try
         {
-            CallReply reply = await line.CallAsync(CallMethod.Ready, options.Group, default, DescribeTimeout, CancellationToken.None);
-            return reply.Status == ReplyStatus.NotRead && FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
+            CallReply reply = await line.CallAsync(
+                CallMethod.Ready,
+                options.Group,
+                default,
+                DescribeTimeout,
+                CancellationToken.None
+            );
+            return
+                reply.Status == ReplyStatus.NotRead && FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
                 ? (failure.Reason, $"{unknown} {failure.Text}")
                 : (RejectReason.NoLeader, unknown);
         }
@@ -210,7 +242,13 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         string why;
         try
         {
-            CallReply reply = await line.CallAsync(CallMethod.Describe, options.Group, default, DescribeTimeout, CancellationToken.None);
+            CallReply reply = await line.CallAsync(
+                CallMethod.Describe,
+                options.Group,
+                default,
+                DescribeTimeout,
+                CancellationToken.None
+            );
             if (reply.Status == ReplyStatus.Done && GroupInfo.TryRead(reply.Body.Span) is { } info)
             {
                 return (info, "");

@@ -114,8 +114,12 @@ internal sealed class NodeLine : IAsyncDisposable
     }
 
     internal ValueTask<CallReply> CallAsync(
-        ushort method, GroupId group, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken cancellation) =>
-        _line.CallAsync(method, group, body, timeout, hops: 0, cancellation);
+        ushort method,
+        GroupId group,
+        ReadOnlyMemory<byte> body,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    ) => _line.CallAsync(method, group, body, timeout, hops: 0, cancellation);
 
     public ValueTask DisposeAsync() => _line.DisposeAsync();
 
@@ -126,7 +130,17 @@ internal sealed class NodeLine : IAsyncDisposable
         try
         {
             CallConnection connection = await CallConnection.OpenAsync(
-                new CallConnectionOptions { Cluster = _nodes.Cluster, Expected = Node, Credential = _nodes.Credential }, _nodes.Network, Address, _time, CancellationToken.None);
+                new CallConnectionOptions
+                {
+                    Cluster = _nodes.Cluster,
+                    Expected = Node,
+                    Credential = _nodes.Credential,
+                },
+                _nodes.Network,
+                Address,
+                _time,
+                CancellationToken.None
+            );
             lock (_gate)
             {
                 _node = connection.Server.Node;

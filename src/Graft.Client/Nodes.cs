@@ -109,9 +109,15 @@ internal sealed class Nodes : IAsyncDisposable
         {
             return
             [
-                .. _nodes.Values.Concat(_seeds)
+                .. _nodes
+                    .Values.Concat(_seeds)
                     .Where(line => line.IsUsable && (only is null || (line.Node ?? only) == only))
-                    .OrderBy(line => line == _lastGood ? 0 : line.IsOpen ? 1 : line.HasFailed ? 3 : 2),
+                    .OrderBy(line =>
+                        line == _lastGood ? 0
+                        : line.IsOpen ? 1
+                        : line.HasFailed ? 3
+                        : 2
+                    ),
             ];
         }
     }
@@ -307,7 +313,8 @@ internal sealed class Nodes : IAsyncDisposable
         }
     }
 
-    private long SessionClock_NeedsLock() => _sessionClock == 0 ? 0 : _sessionClock + _time.GetElapsedTime(_sessionClockAt).Ticks;
+    private long SessionClock_NeedsLock() =>
+        _sessionClock == 0 ? 0 : _sessionClock + _time.GetElapsedTime(_sessionClockAt).Ticks;
 
     private NodeLine? LineTo_NeedsLock(NodeId node, GroupInfo info)
     {
@@ -317,7 +324,9 @@ internal sealed class Nodes : IAsyncDisposable
         }
 
         string? text = info.Addresses.FirstOrDefault(row => row.Node == node).Address;
-        return NodeAddress.TryParse(text, out NodeAddress address, out _) ? _seeds.Find(seed => seed.Address == address) : null;
+        return NodeAddress.TryParse(text, out NodeAddress address, out _)
+            ? _seeds.Find(seed => seed.Address == address)
+            : null;
     }
 
     private NodeLine NewLine(NodeId? node, NodeAddress address) => new(this, node, address, NewBackOff(), _time);

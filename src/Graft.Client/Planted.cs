@@ -10,7 +10,7 @@ namespace Graft.Client;
 /// </remarks>
 internal static partial class Planted
 {
-    internal const bool AttemptsUnnumbered = Id == nameof(AttemptsUnnumbered);                     // I01
-    internal const bool UnansweredMeansNever = Id == nameof(UnansweredMeansNever);                 // I07
-    internal const bool LeaderNeverDoubted = Id == nameof(LeaderNeverDoubted);                     // I11
+    internal const bool AttemptsUnnumbered = Id == nameof(AttemptsUnnumbered); // I01
+    internal const bool UnansweredMeansNever = Id == nameof(UnansweredMeansNever); // I07
+    internal const bool LeaderNeverDoubted = Id == nameof(LeaderNeverDoubted); // I11
 }

@@ -37,12 +37,20 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
             {
                 TimeSpan half = deadline.Left / 2;
                 TimeSpan patience = half > options.AttemptTimeout ? half : options.AttemptTimeout;
-                patience = leader.NoLeaderReason == RejectReason.NoQuorum && options.OutagePatience < patience ? options.OutagePatience : patience;
+                patience =
+                    leader.NoLeaderReason == RejectReason.NoQuorum && options.OutagePatience < patience
+                        ? options.OutagePatience
+                        : patience;
                 CallReply reply;
                 try
                 {
                     reply = await line.CallAsync(
-                        CallMethod.Read, options.Group, body, deadline.AttemptTimeout(patience), cancellation);
+                        CallMethod.Read,
+                        options.Group,
+                        body,
+                        deadline.AttemptTimeout(patience),
+                        cancellation
+                    );
                 }
                 catch (CallException failure)
                 {
@@ -79,7 +87,9 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
             if (only is { } lost && deadline.Elapsed - missedSince >= options.AttemptTimeout)
             {
                 throw new ReadFailedException(
-                    RejectReason.NotLeader, $"Only {lost} can answer this, and it can't be reached. {last.Message}");
+                    RejectReason.NotLeader,
+                    $"Only {lost} can answer this, and it can't be reached. {last.Message}"
+                );
             }
 
             leader.ThrowIfForeign();
@@ -119,15 +129,24 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
             return new OverloadedException($"{line.Name} is overloaded.", reply.RetryAfter);
         }
 
-        if (reply.Status is not (ReplyStatus.NotRead or ReplyStatus.Rejected) || !FailureReply.TryRead(reply.Body.Span, out FailureReply failure))
+        if (
+            reply.Status is not (ReplyStatus.NotRead or ReplyStatus.Rejected)
+            || !FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
+        )
         {
-            return new ReadFailedException(RejectReason.TimedOut, $"{line.Name} failed to answer (status {reply.Status:x}).");
+            return new ReadFailedException(
+                RejectReason.TimedOut,
+                $"{line.Name} failed to answer (status {reply.Status:x})."
+            );
         }
 
         string text = $"{line.Name}: {failure.Text}";
         return failure.Reason switch
         {
-            RejectReason.Malformed or RejectReason.TooLarge or RejectReason.Unauthorized => throw new RejectedException(failure.Reason, text),
+            RejectReason.Malformed or RejectReason.TooLarge or RejectReason.Unauthorized => throw new RejectedException(
+                failure.Reason,
+                text
+            ),
             RejectReason.Superseded => throw new ReadFailedException(failure.Reason, text),
             RejectReason.Overloaded => new OverloadedException(text, reply.RetryAfter),
             _ => new ReadFailedException(failure.Reason, text),

@@ -64,5 +64,8 @@ internal sealed class Crc32CLanes
     }
 
     private uint Skip(uint crc) =>
-        _skips[crc & 0xFF] ^ _skips[256 + (crc >> 8 & 0xFF)] ^ _skips[512 + (crc >> 16 & 0xFF)] ^ _skips[768 + (crc >> 24)];
+        _skips[crc & 0xFF]
+        ^ _skips[256 + (crc >> 8 & 0xFF)]
+        ^ _skips[512 + (crc >> 16 & 0xFF)]
+        ^ _skips[768 + (crc >> 24)];
 }

@@ -48,5 +48,7 @@ public readonly record struct Instant(long Ticks) : IComparable<Instant>
     public int CompareTo(Instant other) => Ticks.CompareTo(other.Ticks);
 
     public override string ToString() =>
-        this == Never ? "never" : string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Ticks / 10_000.0:0.###} ms");
+        this == Never
+            ? "never"
+            : string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Ticks / 10_000.0:0.###} ms");
 }

@@ -13,7 +13,8 @@ public static class Invariant
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Check(
         [DoesNotReturnIf(false)] bool condition,
-        [CallerArgumentExpression(nameof(condition))] string text = "")
+        [CallerArgumentExpression(nameof(condition))] string text = ""
+    )
     {
         if (!condition)
         {
@@ -30,7 +31,8 @@ public static class Invariant
         TRight right,
         [CallerArgumentExpression(nameof(condition))] string text = "",
         [CallerArgumentExpression(nameof(left))] string leftText = "",
-        [CallerArgumentExpression(nameof(right))] string rightText = "")
+        [CallerArgumentExpression(nameof(right))] string rightText = ""
+    )
     {
         if (!condition)
         {

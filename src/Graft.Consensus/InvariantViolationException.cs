@@ -8,22 +8,16 @@ namespace Graft.Consensus;
 public sealed class InvariantViolationException : Exception
 {
     /// <summary>Creates the exception with a default message.</summary>
-    public InvariantViolationException()
-    {
-    }
+    public InvariantViolationException() { }
 
     /// <summary>Creates the exception with a message, as <see cref="Invariant"/> does.</summary>
     /// <param name="message">The violated condition and the values involved.</param>
     public InvariantViolationException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 
     /// <summary>Creates the exception with a message and a cause.</summary>
     /// <param name="message">The violated condition.</param>
     /// <param name="innerException">The exception that caused this one.</param>
     public InvariantViolationException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
+        : base(message, innerException) { }
 }

@@ -134,20 +134,36 @@ public sealed class RaftOptions
     /// </exception>
     public void Validate()
     {
-        Require(ElectionTimeout > TimeSpan.Zero && ElectionTimeout < TimeSpan.FromDays(1), $"ElectionTimeout ({ElectionTimeout}) must be above 0 and below a day.");
-        Require(Incarnation > Incarnation.Unknown, $"Incarnation ({Incarnation}) must be 1 or more: zero means that it isn't known.");
+        Require(
+            ElectionTimeout > TimeSpan.Zero && ElectionTimeout < TimeSpan.FromDays(1),
+            $"ElectionTimeout ({ElectionTimeout}) must be above 0 and below a day."
+        );
+        Require(
+            Incarnation > Incarnation.Unknown,
+            $"Incarnation ({Incarnation}) must be 1 or more: zero means that it isn't known."
+        );
         Require(
             Heartbeat > TimeSpan.Zero && Heartbeat <= ElectionTimeout / 5,
-            $"HeartbeatInterval ({Heartbeat}) must be above 0 and at most a fifth of ElectionTimeout ({ElectionTimeout}), or one lost packet starts an election.");
-        Require(ClockDriftPerMille is >= 0 and <= 500, $"ClockDriftPerMille ({ClockDriftPerMille}) must lie in 0..500.");
+            $"HeartbeatInterval ({Heartbeat}) must be above 0 and at most a fifth of ElectionTimeout ({ElectionTimeout}), or one lost packet starts an election."
+        );
+        Require(
+            ClockDriftPerMille is >= 0 and <= 500,
+            $"ClockDriftPerMille ({ClockDriftPerMille}) must lie in 0..500."
+        );
         Require(MessageBytesMax > 0, $"MessageBytesMax ({MessageBytesMax}) must be above 0.");
         Require(MessageEntriesMax > 0, $"MessageEntriesMax ({MessageEntriesMax}) must be above 0.");
         Require(WindowMessagesMax > 0, $"WindowMessagesMax ({WindowMessagesMax}) must be above 0.");
         Require(WindowBytesMax > 0, $"WindowBytesMax ({WindowBytesMax}) must be above 0.");
         Require(WindowEntriesMax > 0, $"WindowEntriesMax ({WindowEntriesMax}) must be above 0.");
         Require(EntryBytesMax > 0, $"EntryBytesMax ({EntryBytesMax}) must be above 0.");
-        Require(UncommittedBytesMax >= EntryBytesMax, $"UncommittedBytesMax ({UncommittedBytesMax}) must be at least EntryBytesMax ({EntryBytesMax}), or that entry could never be proposed.");
-        Require(UncommittedEntriesMax is > 0 and <= 1 << 24, $"UncommittedEntriesMax ({UncommittedEntriesMax}) must lie in 1..{1 << 24}.");
+        Require(
+            UncommittedBytesMax >= EntryBytesMax,
+            $"UncommittedBytesMax ({UncommittedBytesMax}) must be at least EntryBytesMax ({EntryBytesMax}), or that entry could never be proposed."
+        );
+        Require(
+            UncommittedEntriesMax is > 0 and <= 1 << 24,
+            $"UncommittedEntriesMax ({UncommittedEntriesMax}) must lie in 1..{1 << 24}."
+        );
         Require(ReadsPendingMax > 0, $"ReadsPendingMax ({ReadsPendingMax}) must be above 0.");
         Require(NoticeDelay >= TimeSpan.Zero, $"CommitNoticeDelay ({NoticeDelay}) must be 0 or more.");
         Require(SnapshotStall > TimeSpan.Zero, $"SnapshotStallTimeout ({SnapshotStall}) must be above 0.");

@@ -73,7 +73,9 @@ public sealed class ConsoleFiles
         false;
 #endif
 
-    private static bool BeginsWithVersion(string path) => path.Length > VersionLength && path[VersionLength] == '/'
+    private static bool BeginsWithVersion(string path) =>
+        path.Length > VersionLength
+        && path[VersionLength] == '/'
         && path.Take(VersionLength).All(char.IsAsciiHexDigitLower);
 
     private static ConsoleFile? Read(string folder, string name)

@@ -30,8 +30,9 @@ public readonly record struct FencingNumber(long Value) : IComparable<FencingNum
     /// <param name="text">Digits only. Leading zeros are optional.</param>
     /// <exception cref="FormatException">The string is not a valid fencing token.</exception>
     public static FencingNumber Parse([NotNull] string? text) =>
-        TryParse(text, out FencingNumber number) ? number
-        : throw new FormatException($"'{text}' is no fencing number. One has up to 19 digits, and nothing else.");
+        TryParse(text, out FencingNumber number)
+            ? number
+            : throw new FormatException($"'{text}' is no fencing number. One has up to 19 digits, and nothing else.");
 
     /// <summary>Tries to parse the output of <see cref="ToString"/>.</summary>
     /// <param name="text">Digits only. Leading zeros are optional.</param>

@@ -34,7 +34,11 @@ internal sealed class CommandRunner
 
     /// <summary>Executes the command and returns a reader for its rows.</summary>
     internal Task<GraftDataReader> ReadAsync(
-        CommandWork work, CommandBehavior behavior, CancellationToken cancellation) => RunAsync(
+        CommandWork work,
+        CommandBehavior behavior,
+        CancellationToken cancellation
+    ) =>
+        RunAsync(
             work,
             async (connection, cursor, cancelled) =>
             {
@@ -49,45 +53,49 @@ internal sealed class CommandRunner
                 }
 
                 return _reader = connection.Track(new GraftDataReader(connection, cursor, reader =>
-                {
-                    _reader = null;
-                    connection.Forget(reader);
-                    return behavior.HasFlag(CommandBehavior.CloseConnection)
-                        ? connection.CloseAsync()
-                        : Task.CompletedTask;
-                }));
+                    {
+                        _reader = null;
+                        connection.Forget(reader);
+                        return behavior.HasFlag(CommandBehavior.CloseConnection)
+                            ? connection.CloseAsync()
+                            : Task.CompletedTask;
+                    }));
             },
-            cancellation);
+            cancellation
+        );
 
     /// <summary>Executes the command and discards its rows.</summary>
     /// <returns>The number of rows changed, or −1 if only queries ran.</returns>
-    internal Task<int> RunAsync(CommandWork work, CancellationToken cancellation) => RunAsync(
-        work,
-        static async (_, results, cancelled) =>
-        {
-            await using ResultCursor cursor = results;
-            while (await cursor.NextResultAsync(cancelled))
+    internal Task<int> RunAsync(CommandWork work, CancellationToken cancellation) =>
+        RunAsync(
+            work,
+            static async (_, results, cancelled) =>
             {
-            }
+                await using ResultCursor cursor = results;
+                while (await cursor.NextResultAsync(cancelled)) { }
 
-            return cursor.RowsAffected;
-        },
-        cancellation);
+                return cursor.RowsAffected;
+            },
+            cancellation
+        );
 
     /// <summary>Executes the command for a single value.</summary>
     /// <returns>The first value of the first row, or null if there are no rows.</returns>
-    internal Task<object?> ReadScalarAsync(CommandWork work, CancellationToken cancellation) => RunAsync(
-        work,
-        static async (_, results, cancelled) =>
-        {
-            await using ResultCursor cursor = results;
-            object? value = await cursor.NextResultAsync(cancelled) && await cursor.ReadAsync(cancelled)
-                ? cursor.Rows!.GetValue(0)
-                : null;
-            await cursor.SkipBufferedAsync();
-            return value;
-        },
-        cancellation);
+    internal Task<object?> ReadScalarAsync(CommandWork work, CancellationToken cancellation) =>
+        RunAsync(
+            work,
+            static async (_, results, cancelled) =>
+            {
+                await using ResultCursor cursor = results;
+                object? value =
+                    await cursor.NextResultAsync(cancelled) && await cursor.ReadAsync(cancelled)
+                        ? cursor.Rows!.GetValue(0)
+                        : null;
+                await cursor.SkipBufferedAsync();
+                return value;
+            },
+            cancellation
+        );
 
     /// <exception cref="InvalidOperationException">The connection isn't open.</exception>
     internal static GraftConnection Open(GraftConnection? connection, string operation) =>
@@ -131,7 +139,8 @@ internal sealed class CommandRunner
     private Task<T> RunAsync<T>(
         CommandWork work,
         Func<GraftConnection, ResultCursor, CancellationToken, Task<T>> read,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         Func<IReadOnlyList<BoundStatement>> bound = Bind(work);
         return (work.Connection?.Turns ?? new CallSerializer()).RunAsync(
@@ -140,7 +149,8 @@ internal sealed class CommandRunner
                 if (IsReading)
                 {
                     throw new InvalidOperationException(
-                        "An open reader is already associated with this command. Close it before opening a new one.");
+                        "An open reader is already associated with this command. Close it before opening a new one."
+                    );
                 }
 
                 GraftConnection connection = Open(work.Connection, work.Operation);
@@ -148,7 +158,8 @@ internal sealed class CommandRunner
                 connection.ThrowIfNotOfTransaction(work.Transaction, statements);
                 return await RunAsync(connection, statements, work, read, cancellation);
             },
-            cancellation);
+            cancellation
+        );
     }
 
     private async Task<T> RunAsync<T>(
@@ -156,7 +167,8 @@ internal sealed class CommandRunner
         IReadOnlyList<BoundStatement> statements,
         CommandWork work,
         Func<GraftConnection, ResultCursor, CancellationToken, Task<T>> read,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         using var running = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         lock (_running)
@@ -167,7 +179,11 @@ internal sealed class CommandRunner
         try
         {
             IReadOnlyList<AnswerPart> parts = await connection.ExecuteAsync(
-                statements, work.IsAtomic, work.Timeout, running.Token);
+                statements,
+                work.IsAtomic,
+                work.Timeout,
+                running.Token
+            );
             return await read(connection, new ResultCursor(parts), running.Token);
         }
         finally

@@ -11,7 +11,8 @@ internal sealed record CommandWork(
     GraftTransaction? Transaction,
     int Timeout,
     Func<IReadOnlyList<BoundStatement>> Bind,
-    string Operation)
+    string Operation
+)
 {
     /// <summary>Whether an error rolls back all of the statements, even within a transaction.</summary>
     internal bool IsAtomic { get; init; }

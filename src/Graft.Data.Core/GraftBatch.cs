@@ -78,8 +78,9 @@ public sealed class GraftBatch : DbBatch
     /// A command failed. <see cref="DbException.BatchCommand"/> identifies it.
     /// </exception>
     public new GraftDataReader ExecuteReader(CommandBehavior behavior = CommandBehavior.Default) =>
-        Detached.Wait(() => NamingAsync(
-            _runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, CancellationToken.None)));
+        Detached.Wait(() =>
+            NamingAsync(_runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, CancellationToken.None))
+        );
 
     /// <summary>Executes the batch and returns a reader.</summary>
     /// <param name="cancellationToken">
@@ -104,20 +105,21 @@ public sealed class GraftBatch : DbBatch
     /// A command failed. <see cref="DbException.BatchCommand"/> identifies it.
     /// </exception>
     public new Task<GraftDataReader> ExecuteReaderAsync(
-        CommandBehavior behavior, CancellationToken cancellationToken = default) =>
-        NamingAsync(_runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, cancellationToken));
+        CommandBehavior behavior,
+        CancellationToken cancellationToken = default
+    ) => NamingAsync(_runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, cancellationToken));
 
     /// <inheritdoc/>
-    public override int ExecuteNonQuery() => Detached.Wait(() => NamingAsync(
-        _runner.RunAsync(Work(nameof(ExecuteNonQuery)), CancellationToken.None)));
+    public override int ExecuteNonQuery() =>
+        Detached.Wait(() => NamingAsync(_runner.RunAsync(Work(nameof(ExecuteNonQuery)), CancellationToken.None)));
 
     /// <inheritdoc/>
     public override Task<int> ExecuteNonQueryAsync(CancellationToken cancellationToken = default) =>
         NamingAsync(_runner.RunAsync(Work(nameof(ExecuteNonQuery)), cancellationToken));
 
     /// <inheritdoc/>
-    public override object? ExecuteScalar() => Detached.Wait(() => NamingAsync(
-        _runner.ReadScalarAsync(Work(nameof(ExecuteScalar)), CancellationToken.None)));
+    public override object? ExecuteScalar() =>
+        Detached.Wait(() => NamingAsync(_runner.ReadScalarAsync(Work(nameof(ExecuteScalar)), CancellationToken.None)));
 
     /// <inheritdoc/>
     public override Task<object?> ExecuteScalarAsync(CancellationToken cancellationToken = default) =>
@@ -138,24 +140,26 @@ public sealed class GraftBatch : DbBatch
 
     /// <inheritdoc/>
     protected override async Task<DbDataReader> ExecuteDbDataReaderAsync(
-        CommandBehavior behavior, CancellationToken cancellationToken) =>
-        await ExecuteReaderAsync(behavior, cancellationToken);
+        CommandBehavior behavior,
+        CancellationToken cancellationToken
+    ) => await ExecuteReaderAsync(behavior, cancellationToken);
 
     private CommandWork Work(string operation) => new(Connection, Transaction, Timeout, Bind, operation);
 
     private IReadOnlyList<BoundStatement> Bind() =>
         [.. Enumerable.Range(0, BatchCommands.Count).SelectMany(at => BatchCommands[at].Bind(at))];
 
-    private Task<T> NamingAsync<T>(Task<T> running) => Detached.RunAsync(async () =>
-    {
-        try
+    private Task<T> NamingAsync<T>(Task<T> running) =>
+        Detached.RunAsync(async () =>
         {
-            return await running;
-        }
-        catch (GraftSqlException failed) when (failed.StatementIndex is not null)
-        {
-            failed.FailedCommand = BatchCommands[failed.CommandIndex];
-            throw;
-        }
-    });
+            try
+            {
+                return await running;
+            }
+            catch (GraftSqlException failed) when (failed.StatementIndex is not null)
+            {
+                failed.FailedCommand = BatchCommands[failed.CommandIndex];
+                throw;
+            }
+        });
 }

@@ -63,6 +63,11 @@ public sealed class GraftBatchCommand : DbBatchCommand
     {
         _changed = new ChangedRows();
         return BoundStatement.BindAll(
-            StatementText.Split(CommandText), Parameters, [ExpectedRowCount], index, _changed);
+            StatementText.Split(CommandText),
+            Parameters,
+            [ExpectedRowCount],
+            index,
+            _changed
+        );
     }
 }

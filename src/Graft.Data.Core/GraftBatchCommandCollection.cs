@@ -7,9 +7,7 @@ public sealed class GraftBatchCommandCollection : DbBatchCommandCollection
 {
     private readonly List<GraftBatchCommand> _commands = [];
 
-    internal GraftBatchCommandCollection()
-    {
-    }
+    internal GraftBatchCommandCollection() { }
 
     /// <inheritdoc/>
     public override int Count => _commands.Count;

@@ -17,17 +17,17 @@ public sealed class GraftCommand : DbCommand
     private (string Text, IReadOnlyList<StatementText> Statements)? _split;
 
     /// <summary>Creates a command without SQL text.</summary>
-    public GraftCommand()
-    {
-    }
+    public GraftCommand() { }
 
     /// <summary>Creates a command with the given SQL text.</summary>
     /// <param name="commandText">The SQL text.</param>
     /// <param name="connection">The connection.</param>
     /// <param name="transaction">The connection's active transaction, if any.</param>
     public GraftCommand(
-        string? commandText, GraftConnection? connection = null, GraftTransaction? transaction = null) =>
-        (CommandText, Connection, Transaction) = (commandText, connection, transaction);
+        string? commandText,
+        GraftConnection? connection = null,
+        GraftTransaction? transaction = null
+    ) => (CommandText, Connection, Transaction) = (commandText, connection, transaction);
 
     /// <summary>Gets or sets the SQL text.</summary>
     [AllowNull]
@@ -167,8 +167,9 @@ public sealed class GraftCommand : DbCommand
     /// <returns>A reader for the results.</returns>
     /// <exception cref="GraftSqlException">The command failed.</exception>
     public new Task<GraftDataReader> ExecuteReaderAsync(
-        CommandBehavior behavior, CancellationToken cancellationToken = default) =>
-        _runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, cancellationToken);
+        CommandBehavior behavior,
+        CancellationToken cancellationToken = default
+    ) => _runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, cancellationToken);
 
     /// <inheritdoc/>
     public override int ExecuteNonQuery() =>
@@ -194,8 +195,9 @@ public sealed class GraftCommand : DbCommand
 
     /// <inheritdoc/>
     protected override async Task<DbDataReader> ExecuteDbDataReaderAsync(
-        CommandBehavior behavior, CancellationToken cancellationToken) =>
-        await ExecuteReaderAsync(behavior, cancellationToken);
+        CommandBehavior behavior,
+        CancellationToken cancellationToken
+    ) => await ExecuteReaderAsync(behavior, cancellationToken);
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)
@@ -227,7 +229,8 @@ public sealed class GraftCommand : DbCommand
         if (_runner.IsReading)
         {
             throw new InvalidOperationException(
-                $"An open reader is associated with this command. Close it before changing the {property} property.");
+                $"An open reader is associated with this command. Close it before changing the {property} property."
+            );
         }
     }
 }

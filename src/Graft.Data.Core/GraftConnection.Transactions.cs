@@ -31,11 +31,14 @@ public sealed partial class GraftConnection
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="InvalidOperationException">The connection isn't open or already has a transaction.</exception>
     public new ValueTask<GraftTransaction> BeginTransactionAsync(
-        IsolationLevel isolationLevel, CancellationToken cancellationToken = default) =>
+        IsolationLevel isolationLevel,
+        CancellationToken cancellationToken = default
+    ) =>
         cancellationToken.IsCancellationRequested
             ? ValueTask.FromCanceled<GraftTransaction>(cancellationToken)
             : new ValueTask<GraftTransaction>(
-                Turns.RunAsync(() => Task.FromResult(Begin(isolationLevel)), cancellationToken));
+                Turns.RunAsync(() => Task.FromResult(Begin(isolationLevel)), cancellationToken)
+            );
 
     /// <summary>
     /// Runs a function in a transaction and commits it. After a transient failure, such as a conflict or a missing
@@ -51,7 +54,9 @@ public sealed partial class GraftConnection
     /// The transaction was not committed, or the exception reports that its outcome is unknown.
     /// </exception>
     public Task<T> InTransactionAsync<T>(
-        Func<GraftTransaction, Task<T>> work, CancellationToken cancellationToken = default)
+        Func<GraftTransaction, Task<T>> work,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(work);
         return RunWithRetryAsync(work, cancellationToken);
@@ -73,7 +78,8 @@ public sealed partial class GraftConnection
                 await work(transaction);
                 return true;
             },
-            cancellationToken);
+            cancellationToken
+        );
     }
 
     /// <inheritdoc/>
@@ -82,8 +88,9 @@ public sealed partial class GraftConnection
 
     /// <inheritdoc/>
     protected override async ValueTask<DbTransaction> BeginDbTransactionAsync(
-        IsolationLevel isolationLevel, CancellationToken cancellationToken) =>
-        await BeginTransactionAsync(isolationLevel, cancellationToken);
+        IsolationLevel isolationLevel,
+        CancellationToken cancellationToken
+    ) => await BeginTransactionAsync(isolationLevel, cancellationToken);
 
     /// <exception cref="InvalidOperationException">
     /// The command's transaction is not the connection's, or was ended by a SQL statement.
@@ -92,16 +99,21 @@ public sealed partial class GraftConnection
     {
         if (transaction != _transaction)
         {
-            throw new InvalidOperationException(transaction is null
-                ? "Execute requires the command to have a transaction object when the connection assigned to the "
-                    + "command is in a pending local transaction.  The Transaction property of the command has not "
-                    + "been initialized."
-                : "The transaction object is not associated with the same connection object as this command.");
+            throw new InvalidOperationException(
+                transaction is null
+                    ? "Execute requires the command to have a transaction object when the connection assigned to the "
+                        + "command is in a pending local transaction.  The Transaction property of the command has not "
+                        + "been initialized."
+                    : "The transaction object is not associated with the same connection object as this command."
+            );
         }
 
         // The statements would otherwise be committed immediately.
-        if (transaction is not null && _session is { IsInTransaction: false }
-            && statements is not [{ Text.Kind: StatementKind.Begin }, ..])
+        if (
+            transaction is not null
+            && _session is { IsInTransaction: false }
+            && statements is not [{ Text.Kind: StatementKind.Begin }, ..]
+        )
         {
             throw GraftTransaction.Completed();
         }
@@ -109,43 +121,47 @@ public sealed partial class GraftConnection
 
     /// <summary>Commits or rolls back the transaction.</summary>
     /// <exception cref="GraftSqlException">The transaction was not committed, or the outcome is unknown.</exception>
-    internal Task EndTransactionAsync(GraftTransaction transaction, bool isCommit) => Turns.RunAsync(async () =>
-    {
-        if (transaction.Connection is null)
+    internal Task EndTransactionAsync(GraftTransaction transaction, bool isCommit) =>
+        Turns.RunAsync(async () =>
         {
-            // An earlier queued call has ended the transaction.
-            throw GraftTransaction.Completed();
-        }
-
-        Session session = OpenSession();
-        try
-        {
-            await (isCommit ? session.CommitAsync(Session.TimeoutOf(DefaultTimeout))
-                : session.IsInTransaction ? session.RollbackAsync()
-                : Task.CompletedTask);
-        }
-        catch (Exception failed) when (FailureMap.CanMap(failed) || failed is GraftSqlException)
-        {
-            if (!isCommit && !session.IsInTransaction)
+            if (transaction.Connection is null)
             {
-                Complete(transaction);
+                // An earlier queued call has ended the transaction.
+                throw GraftTransaction.Completed();
             }
 
-            throw failed as GraftSqlException ?? FailureMap.Of(failed);
-        }
+            Session session = OpenSession();
+            try
+            {
+                await (
+                    isCommit ? session.CommitAsync(Session.TimeoutOf(DefaultTimeout))
+                    : session.IsInTransaction ? session.RollbackAsync()
+                    : Task.CompletedTask
+                );
+            }
+            catch (Exception failed) when (FailureMap.CanMap(failed) || failed is GraftSqlException)
+            {
+                if (!isCommit && !session.IsInTransaction)
+                {
+                    Complete(transaction);
+                }
 
-        Complete(transaction);
-    });
+                throw failed as GraftSqlException ?? FailureMap.Of(failed);
+            }
+
+            Complete(transaction);
+        });
 
     /// <summary>Ends a transaction that is being disposed, if it is still active.</summary>
-    internal Task AbandonTransactionAsync(GraftTransaction transaction) => Turns.RunAsync(async () =>
-    {
-        if (transaction.Connection is not null && _session is { } session)
+    internal Task AbandonTransactionAsync(GraftTransaction transaction) =>
+        Turns.RunAsync(async () =>
         {
-            await session.AbandonAsync();
-            Complete(transaction);
-        }
-    });
+            if (transaction.Connection is not null && _session is { } session)
+            {
+                await session.AbandonAsync();
+                Complete(transaction);
+            }
+        });
 
     private void Complete(GraftTransaction transaction)
     {

@@ -28,9 +28,7 @@ public sealed partial class GraftConnection : DbConnection
     private int? _defaultTimeout;
 
     /// <summary>Creates a closed connection without a connection string.</summary>
-    public GraftConnection()
-    {
-    }
+    public GraftConnection() { }
 
     /// <summary>Creates a closed connection.</summary>
     /// <param name="connectionString">
@@ -114,8 +112,7 @@ public sealed partial class GraftConnection : DbConnection
     public override void Open() => Detached.Wait(() => ConnectAsync(CancellationToken.None));
 
     /// <inheritdoc cref="Open"/>
-    public override Task OpenAsync(CancellationToken cancellationToken) =>
-        ConnectAsync(cancellationToken);
+    public override Task OpenAsync(CancellationToken cancellationToken) => ConnectAsync(cancellationToken);
 
     /// <summary>Closes the connection and rolls back any open transaction.</summary>
     public override void Close() => Detached.Wait(DisconnectAsync);
@@ -244,7 +241,11 @@ public sealed partial class GraftConnection : DbConnection
     /// <param name="cancellation">Cancels the operation.</param>
     /// <exception cref="GraftSqlException">A statement failed.</exception>
     internal async Task<IReadOnlyList<AnswerPart>> ExecuteAsync(
-        IReadOnlyList<BoundStatement> statements, bool isAtomic, int timeout, CancellationToken cancellation)
+        IReadOnlyList<BoundStatement> statements,
+        bool isAtomic,
+        int timeout,
+        CancellationToken cancellation
+    )
     {
         Session session = OpenSession();
         return await Telemetry.ObserveAsync(
@@ -252,8 +253,7 @@ public sealed partial class GraftConnection : DbConnection
             {
                 try
                 {
-                    return await session.ExecuteAsync(
-                        statements, isAtomic, Session.TimeoutOf(timeout), cancellation);
+                    return await session.ExecuteAsync(statements, isAtomic, Session.TimeoutOf(timeout), cancellation);
                 }
                 catch (Exception failed) when (FailureMap.CanMap(failed))
                 {
@@ -261,7 +261,8 @@ public sealed partial class GraftConnection : DbConnection
                 }
             },
             statements,
-            Settings.Addresses[0]);
+            Settings.Addresses[0]
+        );
     }
 
     private Session OpenSession([CallerMemberName] string operation = "") =>
@@ -279,8 +280,10 @@ public sealed partial class GraftConnection : DbConnection
 
                 try
                 {
-                    _cluster = await (_source?.Clusters.ConnectAsync(cancellation)
-                        ?? SharedClusters.ConnectAsync(Settings, cancellation));
+                    _cluster = await (
+                        _source?.Clusters.ConnectAsync(cancellation)
+                        ?? SharedClusters.ConnectAsync(Settings, cancellation)
+                    );
                 }
                 catch (GraftException failed)
                 {
@@ -290,7 +293,8 @@ public sealed partial class GraftConnection : DbConnection
                 _session = new Session(_cluster, _memory);
                 return true;
             },
-            cancellation);
+            cancellation
+        );
         return Detached.RunAsync(async () =>
         {
             if (await opening)

@@ -46,8 +46,9 @@ public sealed class GraftDataReader : DbDataReader
 
     /// <inheritdoc/>
     public override Task<bool> ReadAsync(CancellationToken cancellationToken) =>
-        IsCancelled(cancellationToken) ? Task.FromCanceled<bool>(cancellationToken)
-        : Detached.RunAsync(() => Open().ReadAsync(cancellationToken));
+        IsCancelled(cancellationToken)
+            ? Task.FromCanceled<bool>(cancellationToken)
+            : Detached.RunAsync(() => Open().ReadAsync(cancellationToken));
 
     /// <inheritdoc/>
     public override bool NextResult() => Detached.Wait(() => Open().NextResultAsync(CancellationToken.None));
@@ -103,7 +104,8 @@ public sealed class GraftDataReader : DbDataReader
     /// </summary>
     /// <param name="ordinal">The zero-based column ordinal.</param>
     [return: DynamicallyAccessedMembers(
-        DynamicallyAccessedMemberTypes.PublicProperties | DynamicallyAccessedMemberTypes.PublicFields)]
+        DynamicallyAccessedMemberTypes.PublicProperties | DynamicallyAccessedMemberTypes.PublicFields
+    )]
     public override Type GetFieldType(int ordinal) => Rows().GetFieldType(ordinal);
 
     /// <inheritdoc/>
@@ -213,9 +215,10 @@ public sealed class GraftDataReader : DbDataReader
     private bool IsCancelled(CancellationToken cancellation) =>
         cancellation.IsCancellationRequested && !_cursor.HasWritten;
 
-    private ResultCursor Open([CallerMemberName] string operation = "") => IsClosed
-        ? throw new InvalidOperationException($"Invalid attempt to call {operation} when reader is closed.")
-        : _cursor;
+    private ResultCursor Open([CallerMemberName] string operation = "") =>
+        IsClosed
+            ? throw new InvalidOperationException($"Invalid attempt to call {operation} when reader is closed.")
+            : _cursor;
 
     private ResultRows Rows([CallerMemberName] string operation = "") =>
         Open(operation).Rows ?? throw new InvalidOperationException("No data exists for the row/column.");

@@ -8,9 +8,7 @@ public sealed class GraftProviderFactory : DbProviderFactory
     /// <summary>The singleton instance.</summary>
     public static readonly GraftProviderFactory Instance = new();
 
-    private GraftProviderFactory()
-    {
-    }
+    private GraftProviderFactory() { }
 
     /// <inheritdoc/>
     public override DbConnection CreateConnection() => new GraftConnection();

@@ -43,9 +43,7 @@ public sealed class GraftTransaction : DbTransaction
     /// The transaction was not committed, or the exception reports that its outcome is unknown.
     /// </exception>
     public override Task CommitAsync(CancellationToken cancellationToken = default) =>
-        cancellationToken.IsCancellationRequested
-            ? Task.FromCanceled(cancellationToken)
-            : EndAsync(isCommit: true);
+        cancellationToken.IsCancellationRequested ? Task.FromCanceled(cancellationToken) : EndAsync(isCommit: true);
 
     /// <summary>Rolls back the transaction.</summary>
     /// <exception cref="GraftSqlException">

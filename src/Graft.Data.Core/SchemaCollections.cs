@@ -14,41 +14,65 @@ internal static class SchemaCollections
     // Restrictions are passed as positional parameters. NULL means no restriction.
     private static readonly Collection[] All =
     [
-        new("Tables", ["Table"], $"""
+        new(
+            "Tables",
+            ["Table"],
+            $"""
             SELECT name AS TABLE_NAME, upper(type) AS TABLE_TYPE, sql AS TABLE_DEFINITION
             FROM sqlite_master WHERE type IN ('table', 'view') AND {Names} AND name = ifnull($0, name) ORDER BY name
-            """),
-        new("Views", ["View"], $"""
+            """
+        ),
+        new(
+            "Views",
+            ["View"],
+            $"""
             SELECT name AS TABLE_NAME, sql AS VIEW_DEFINITION
             FROM sqlite_master WHERE type = 'view' AND {Names} AND name = ifnull($0, name) ORDER BY name
-            """),
-        new("Columns", ["Table", "Column"], $"""
+            """
+        ),
+        new(
+            "Columns",
+            ["Table", "Column"],
+            $"""
             SELECT t.name AS TABLE_NAME, c.name AS COLUMN_NAME, c.cid AS ORDINAL_POSITION, c.type AS DATA_TYPE,
                 c."notnull" = 0 AS IS_NULLABLE, c.dflt_value AS COLUMN_DEFAULT, c.pk > 0 AS PRIMARY_KEY
             FROM (SELECT name FROM sqlite_master WHERE type IN ('table', 'view') AND {Names}
                 AND name = ifnull($0, name)) AS t, pragma_table_xinfo(t.name) AS c
             WHERE c.hidden <> 1 AND c.name = ifnull($1, c.name) ORDER BY t.name, c.cid
-            """),
-        new("Indexes", ["Table", "Index"], $"""
+            """
+        ),
+        new(
+            "Indexes",
+            ["Table", "Index"],
+            $"""
             SELECT t.name AS TABLE_NAME, i.name AS INDEX_NAME, i."unique" AS IS_UNIQUE, i.origin = 'pk' AS PRIMARY_KEY
             FROM (SELECT name FROM sqlite_master WHERE type = 'table' AND {Names} AND name = ifnull($0, name)) AS t,
                 pragma_index_list(t.name) AS i
             WHERE i.name = ifnull($1, i.name) ORDER BY t.name, i.name
-            """),
-        new("IndexColumns", ["Table", "Index"], $"""
+            """
+        ),
+        new(
+            "IndexColumns",
+            ["Table", "Index"],
+            $"""
             SELECT t.name AS TABLE_NAME, i.name AS INDEX_NAME, c.name AS COLUMN_NAME, c.seqno AS ORDINAL_POSITION
             FROM (SELECT name FROM sqlite_master WHERE type = 'table' AND {Names} AND name = ifnull($0, name)) AS t,
                 pragma_index_list(t.name) AS i, pragma_index_info(i.name) AS c
             WHERE i.name = ifnull($1, i.name) ORDER BY t.name, i.name, c.seqno
-            """),
-        new("ForeignKeys", ["Table"], $"""
+            """
+        ),
+        new(
+            "ForeignKeys",
+            ["Table"],
+            $"""
             SELECT t.name AS TABLE_NAME, k.id AS CONSTRAINT_ID, k.seq AS ORDINAL_POSITION, k."from" AS COLUMN_NAME,
                 k."table" AS REFERENCED_TABLE_NAME, k."to" AS REFERENCED_COLUMN_NAME, k.on_update AS UPDATE_RULE,
                 k.on_delete AS DELETE_RULE
             FROM (SELECT name FROM sqlite_master WHERE type = 'table' AND {Names} AND name = ifnull($0, name)) AS t,
                 pragma_foreign_key_list(t.name) AS k
             ORDER BY t.name, k.id, k.seq
-            """),
+            """
+        ),
     ];
 
     // https://sqlite.org/lang_keywords.html
@@ -81,7 +105,9 @@ internal static class SchemaCollections
         if (told.Length > (collection?.Restrictions.Length ?? 0))
         {
             throw new ArgumentException(
-                $"More restrictions were provided than the collection '{name}' supports.", nameof(restrictions));
+                $"More restrictions were provided than the collection '{name}' supports.",
+                nameof(restrictions)
+            );
         }
 
         return collection is not null ? Read(connection, collection, told)
@@ -99,13 +125,15 @@ internal static class SchemaCollections
         {
             command.Parameters.AddWithValue(
                 string.Create(CultureInfo.InvariantCulture, $"${at}"),
-                (object?)restrictions.ElementAtOrDefault(at) ?? DBNull.Value);
+                (object?)restrictions.ElementAtOrDefault(at) ?? DBNull.Value
+            );
         }
 
         using GraftDataReader reader = command.ExecuteReader();
         DataTable table = NewTable(
             collection.Name,
-            [.. Enumerable.Range(0, reader.FieldCount).Select(at => (reader.GetName(at), typeof(object)))]);
+            [.. Enumerable.Range(0, reader.FieldCount).Select(at => (reader.GetName(at), typeof(object)))]
+        );
         object[] values = new object[reader.FieldCount];
         while (reader.Read())
         {
@@ -122,7 +150,8 @@ internal static class SchemaCollections
             DbMetaDataCollectionNames.MetaDataCollections,
             (DbMetaDataColumnNames.CollectionName, typeof(string)),
             (DbMetaDataColumnNames.NumberOfRestrictions, typeof(int)),
-            (DbMetaDataColumnNames.NumberOfIdentifierParts, typeof(int)));
+            (DbMetaDataColumnNames.NumberOfIdentifierParts, typeof(int))
+        );
         table.Rows.Add(DbMetaDataCollectionNames.MetaDataCollections, 0, 0);
         table.Rows.Add(DbMetaDataCollectionNames.ReservedWords, 0, 0);
         table.Rows.Add(DbMetaDataCollectionNames.Restrictions, 0, 0);
@@ -140,7 +169,8 @@ internal static class SchemaCollections
             DbMetaDataCollectionNames.Restrictions,
             ("CollectionName", typeof(string)),
             ("RestrictionName", typeof(string)),
-            ("RestrictionNumber", typeof(int)));
+            ("RestrictionNumber", typeof(int))
+        );
         foreach (Collection each in All)
         {
             for (int at = 0; at < each.Restrictions.Length; at++)
@@ -155,7 +185,9 @@ internal static class SchemaCollections
     private static DataTable ReservedWords()
     {
         DataTable table = NewTable(
-            DbMetaDataCollectionNames.ReservedWords, (DbMetaDataColumnNames.ReservedWord, typeof(string)));
+            DbMetaDataCollectionNames.ReservedWords,
+            (DbMetaDataColumnNames.ReservedWord, typeof(string))
+        );
         foreach (string word in Keywords)
         {
             table.Rows.Add(word);

@@ -80,7 +80,11 @@ internal static class SchemaTable
             isOfTable ? column.Table : DBNull.Value,
             source?.Type ?? rows.GetFieldType(ordinal),
             rows.GetDataTypeName(ordinal),
-            source is null ? isOfTable ? true : DBNull.Value : !source.IsNotNull,
+            source is null
+                ? isOfTable
+                    ? true
+                    : DBNull.Value
+                : !source.IsNotNull,
             source is null,
             !isOfTable,
             source is null ? DBNull.Value : source.IsAutoIncrement,
@@ -107,7 +111,9 @@ internal static class SchemaTable
             while (reader.Read())
             {
                 bool isKey = reader.GetInt64(2) > 0;
-                bool isRowId = isKey && reader.GetInt64(5) == 1
+                bool isRowId =
+                    isKey
+                    && reader.GetInt64(5) == 1
                     && reader.GetString(3).Equals("INTEGER", StringComparison.OrdinalIgnoreCase);
                 columns[reader.GetString(0)] = new TableColumn(
                     reader.GetString(0),
@@ -115,7 +121,8 @@ internal static class SchemaTable
                     reader.GetBoolean(1),
                     isKey,
                     reader.GetBoolean(4),
-                    isRowId && !reader.IsDBNull(6) && reader.GetBoolean(6));
+                    isRowId && !reader.IsDBNull(6) && reader.GetBoolean(6)
+                );
             }
         }
 
@@ -141,14 +148,21 @@ internal static class SchemaTable
             "text" => typeof(string),
             "blob" => typeof(byte[]),
             _ => ResultRows.TypeOf(
-                column.Declared.Length == 0 ? SqlValueKind.Blob : ResultRows.Affinity(column.Declared)),
+                column.Declared.Length == 0 ? SqlValueKind.Blob : ResultRows.Affinity(column.Declared)
+            ),
         };
     }
 
     private static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
     private sealed record TableColumn(
-        string Name, string Declared, bool IsNotNull, bool IsKey, bool IsUnique, bool IsAutoIncrement)
+        string Name,
+        string Declared,
+        bool IsNotNull,
+        bool IsKey,
+        bool IsUnique,
+        bool IsAutoIncrement
+    )
     {
         internal Type Type { get; set; } = typeof(byte[]);
     }

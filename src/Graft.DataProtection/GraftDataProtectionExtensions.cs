@@ -32,8 +32,9 @@ public static class GraftDataProtectionExtensions
         {
             var elements = provider.GetRequiredKeyedService<IReplicatedDictionary<string, KeyElement>>(Name);
             ILogger logger = provider.GetRequiredService<ILogger<GraftXmlRepository>>();
-            return new ConfigureOptions<KeyManagementOptions>(
-                options => options.XmlRepository = new GraftXmlRepository(elements, logger));
+            return new ConfigureOptions<KeyManagementOptions>(options =>
+                options.XmlRepository = new GraftXmlRepository(elements, logger)
+            );
         });
         return builder;
     }

@@ -46,8 +46,9 @@ internal sealed partial class GraftXmlRepository(IReplicatedDictionary<string, K
         {
             // Fall back to the local keys. The framework refreshes only once a day, and they are at least that fresh if
             // this node was running.
-            List<ReplicatedEntry<string, KeyElement>> known =
-                await elements.ListAsync(consistency: ReadConsistency.Local).ToListAsync();
+            List<ReplicatedEntry<string, KeyElement>> known = await elements
+                .ListAsync(consistency: ReadConsistency.Local)
+                .ToListAsync();
             if (known.Count == 0)
             {
                 throw;
@@ -66,8 +67,10 @@ internal sealed partial class GraftXmlRepository(IReplicatedDictionary<string, K
             {
                 // If the name exists, either an earlier attempt with an unknown outcome stored this element, or it is a
                 // different element and needs a new name.
-                if (await elements.TrySetAsync(name, element, version: 0) is null
-                    && (await elements.GetAsync(name))?.Value != element)
+                if (
+                    await elements.TrySetAsync(name, element, version: 0) is null
+                    && (await elements.GetAsync(name))?.Value != element
+                )
                 {
                     name = $"{name}-{Guid.NewGuid()}";
                     continue;
@@ -115,11 +118,15 @@ internal sealed partial class GraftXmlRepository(IReplicatedDictionary<string, K
         [LoggerMessage(
             1502,
             LogLevel.Warning,
-            "No majority says which data-protection keys are the newest. This node uses its own {Count}. {Reason}")]
+            "No majority says which data-protection keys are the newest. This node uses its own {Count}. {Reason}"
+        )]
         internal static partial void ReadLocally(ILogger logger, int count, string reason);
 
         [LoggerMessage(
-            1503, LogLevel.Warning, "The data-protection key {Name} wasn't deleted, nor those behind it. {Reason}")]
+            1503,
+            LogLevel.Warning,
+            "The data-protection key {Name} wasn't deleted, nor those behind it. {Reason}"
+        )]
         internal static partial void NotDeleted(ILogger logger, string name, string reason);
     }
 }

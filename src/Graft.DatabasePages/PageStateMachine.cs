@@ -13,7 +13,9 @@ namespace Graft.DatabasePages;
 /// mid-transaction (docs/internals/pages.md).
 /// </remarks>
 internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
-    : IDiskStateMachine, IDigest, IAsyncDisposable
+    : IDiskStateMachine,
+        IDigest,
+        IAsyncDisposable
 {
     private readonly PageCatalog _catalog = new();
     private PageStore? _store;
@@ -141,11 +143,9 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     internal PageSource OpenSource()
     {
         PageImage image = Store.Capture();
-        return new PageSource(
-            image,
-            database => options.Disk is null && Store.FileOf(database) is { } name
-                ? Path.Combine(_directory, name)
-                : null);
+        return new PageSource(image, database =>
+            options.Disk is null && Store.FileOf(database) is { } name ? Path.Combine(_directory, name) : null
+        );
     }
 
     // Throttles the digest to DigestBytesPerSecond.

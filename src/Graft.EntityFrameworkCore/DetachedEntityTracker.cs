@@ -20,9 +20,15 @@ internal sealed class DetachedEntityTracker
     internal static DetachedEntityTracker Of(DbContext context)
     {
         // Skip shared-type entities, whose entry cannot be found from the instance alone.
-        var forgotten = new DetachedEntityTracker(context, [.. context.ChangeTracker.Entries()
-            .Where(static entry => !entry.Metadata.HasSharedClrType)
-            .Select(static entry => (entry.Entity, entry.CurrentValues.Clone()))]);
+        var forgotten = new DetachedEntityTracker(
+            context,
+            [
+                .. context
+                    .ChangeTracker.Entries()
+                    .Where(static entry => !entry.Metadata.HasSharedClrType)
+                    .Select(static entry => (entry.Entity, entry.CurrentValues.Clone())),
+            ]
+        );
         context.ChangeTracker.Clear();
         return forgotten;
     }
@@ -38,13 +44,15 @@ internal sealed class DetachedEntityTracker
             {
                 throw new InvalidOperationException(
                     $"The function has changed {entry.Metadata.DisplayName()}.{changed.Name} of an entity that was "
-                    + "loaded before the transaction. This change wouldn't be saved. Load the entity in the function.");
+                        + "loaded before the transaction. This change wouldn't be saved. Load the entity in the function."
+                );
             }
         }
     }
 
     // Skip shadow properties, whose values existed only in the change tracker and were cleared with it.
-    private static IProperty? FindChange(PropertyValues now, PropertyValues before) => before.Properties.FirstOrDefault(
-        property => !property.IsShadowProperty()
-            && !property.GetValueComparer().Equals(now[property], before[property]));
+    private static IProperty? FindChange(PropertyValues now, PropertyValues before) =>
+        before.Properties.FirstOrDefault(property =>
+            !property.IsShadowProperty() && !property.GetValueComparer().Equals(now[property], before[property])
+        );
 }

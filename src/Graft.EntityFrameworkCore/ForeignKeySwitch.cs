@@ -18,8 +18,7 @@ internal static class ForeignKeySwitch
 
     /// <summary>Returns whether a command is one of these two pragmas, as the SQLite generator writes them.</summary>
     /// <param name="command">A migration command.</param>
-    internal static bool Is(MigrationCommand command) =>
-        command.CommandText.AsSpan().Trim() is Off or On;
+    internal static bool Is(MigrationCommand command) => command.CommandText.AsSpan().Trim() is Off or On;
 
     /// <summary>
     /// Re-enables enforcement after a failure. The connection remembers the pragma, and the statement that would have

@@ -14,8 +14,8 @@ namespace Graft.EntityFrameworkCore;
 internal sealed class GraftBatch(
     ModificationCommandBatchFactoryDependencies dependencies,
     RelationalCommandBuilderDependencies commandDependencies,
-    int sizeMax)
-    : AffectedCountModificationCommandBatch(dependencies, sizeMax)
+    int sizeMax
+) : AffectedCountModificationCommandBatch(dependencies, sizeMax)
 {
     // A quarter of the maximum size of a write. A larger value is sent in a batch of its own.
     private const long ValueBytesMax = 16 << 20;
@@ -38,7 +38,8 @@ internal sealed class GraftBatch(
         base.Complete(moreBatchesExpected);
         StoreCommand = new RawSqlCommand(
             new SaveCommand(commandDependencies, StoreCommand!.RelationalCommand, _expected),
-            StoreCommand.ParameterValues);
+            StoreCommand.ParameterValues
+        );
     }
 
     public override void Execute(IRelationalConnection connection)
@@ -54,14 +55,20 @@ internal sealed class GraftBatch(
             {
                 RowCountMismatch mismatch = FindMismatch(failure, at);
                 ThrowAggregateUpdateConcurrencyException(
-                    CreateEmptyReader(connection), at + 1, 1, (int)mismatch.Actual);
+                    CreateEmptyReader(connection),
+                    at + 1,
+                    1,
+                    (int)mismatch.Actual
+                );
                 Waive(at);
             }
         }
     }
 
     public override async Task ExecuteAsync(
-        IRelationalConnection connection, CancellationToken cancellationToken = default)
+        IRelationalConnection connection,
+        CancellationToken cancellationToken = default
+    )
     {
         while (true)
         {
@@ -74,7 +81,12 @@ internal sealed class GraftBatch(
             {
                 RowCountMismatch mismatch = FindMismatch(failure, at);
                 await ThrowAggregateUpdateConcurrencyExceptionAsync(
-                    CreateEmptyReader(connection), at + 1, 1, (int)mismatch.Actual, cancellationToken);
+                    CreateEmptyReader(connection),
+                    at + 1,
+                    1,
+                    (int)mismatch.Actual,
+                    cancellationToken
+                );
                 Waive(at);
             }
         }
@@ -97,7 +109,12 @@ internal sealed class GraftBatch(
         foreach (IColumnModification column in modificationCommand.ColumnModifications)
         {
             _valueBytes += column.UseCurrentValueParameter
-                ? column.Value switch { string text => text.Length, byte[] bytes => bytes.Length, _ => 8 }
+                ? column.Value switch
+                {
+                    string text => text.Length,
+                    byte[] bytes => bytes.Length,
+                    _ => 8,
+                }
                 : 0;
         }
     }
@@ -113,7 +130,11 @@ internal sealed class GraftBatch(
     }
 
     protected override void ThrowAggregateUpdateConcurrencyException(
-        RelationalDataReader reader, int commandIndex, int expectedRowsAffected, int rowsAffected)
+        RelationalDataReader reader,
+        int commandIndex,
+        int expectedRowsAffected,
+        int rowsAffected
+    )
     {
         if (!_waived.Contains(commandIndex - 1))
         {
@@ -126,10 +147,17 @@ internal sealed class GraftBatch(
         int commandIndex,
         int expectedRowsAffected,
         int rowsAffected,
-        CancellationToken cancellationToken) =>
-        _waived.Contains(commandIndex - 1) ? Task.CompletedTask
+        CancellationToken cancellationToken
+    ) =>
+        _waived.Contains(commandIndex - 1)
+            ? Task.CompletedTask
             : base.ThrowAggregateUpdateConcurrencyExceptionAsync(
-                reader, commandIndex, expectedRowsAffected, rowsAffected, cancellationToken);
+                reader,
+                commandIndex,
+                expectedRowsAffected,
+                rowsAffected,
+                cancellationToken
+            );
 
     private void Expect(int? rows, int owner)
     {
@@ -138,8 +166,9 @@ internal sealed class GraftBatch(
     }
 
     private int? FindCommand(DbUpdateException failure) =>
-        failure.InnerException is GraftSqlException { StatementIndex: { } at } && at < _owners.Count ? _owners[at]
-        : null;
+        failure.InnerException is GraftSqlException { StatementIndex: { } at } && at < _owners.Count
+            ? _owners[at]
+            : null;
 
     // Any other error is rethrown with the entries of the command that failed.
     private RowCountMismatch FindMismatch(DbUpdateException failure, int command) =>

@@ -12,7 +12,9 @@ namespace Graft.EntityFrameworkCore;
 /// batches need a transaction, or a savepoint within the application's transaction.
 /// </summary>
 internal sealed class GraftBatchExecutor(
-    ICurrentDbContext currentContext, IDiagnosticsLogger<DbLoggerCategory.Update> logger) : IBatchExecutor
+    ICurrentDbContext currentContext,
+    IDiagnosticsLogger<DbLoggerCategory.Update> logger
+) : IBatchExecutor
 {
     private const string Savepoint = "__EFSavePoint";
 
@@ -50,7 +52,8 @@ internal sealed class GraftBatchExecutor(
     public async Task<int> ExecuteAsync(
         IEnumerable<ModificationCommandBatch> commandBatches,
         IRelationalConnection connection,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default
+    )
     {
         using IEnumerator<ModificationCommandBatch> batches = commandBatches.GetEnumerator();
         if (!batches.MoveNext())
@@ -86,22 +89,23 @@ internal sealed class GraftBatchExecutor(
         {
             batches.Current.Execute(connection);
             saved += batches.Current.ModificationCommands.Count;
-        }
-        while (batches.MoveNext());
+        } while (batches.MoveNext());
 
         return saved;
     }
 
     private static async Task<int> ExecuteAllAsync(
-        IEnumerator<ModificationCommandBatch> batches, IRelationalConnection connection, CancellationToken cancellation)
+        IEnumerator<ModificationCommandBatch> batches,
+        IRelationalConnection connection,
+        CancellationToken cancellation
+    )
     {
         int saved = 0;
         do
         {
             await batches.Current.ExecuteAsync(connection, cancellation);
             saved += batches.Current.ModificationCommands.Count;
-        }
-        while (batches.MoveNext());
+        } while (batches.MoveNext());
 
         return saved;
     }
@@ -118,12 +122,17 @@ internal sealed class GraftBatchExecutor(
         };
 
     private IDbContextTransaction? FindForSavepoint(ModificationCommandBatch first, IRelationalConnection connection) =>
-        connection.CurrentTransaction is { SupportsSavepoints: true } outer && Database.AutoSavepointsEnabled
-            && (first.AreMoreBatchesExpected || first.RequiresTransaction)
-            ? outer : null;
+        connection.CurrentTransaction is { SupportsSavepoints: true } outer
+        && Database.AutoSavepointsEnabled
+        && (first.AreMoreBatchesExpected || first.RequiresTransaction)
+            ? outer
+            : null;
 
     private int ExecuteWithin(
-        IDbContextTransaction outer, IEnumerator<ModificationCommandBatch> batches, IRelationalConnection connection)
+        IDbContextTransaction outer,
+        IEnumerator<ModificationCommandBatch> batches,
+        IRelationalConnection connection
+    )
     {
         outer.CreateSavepoint(Savepoint);
         int saved;
@@ -156,7 +165,8 @@ internal sealed class GraftBatchExecutor(
         IDbContextTransaction outer,
         IEnumerator<ModificationCommandBatch> batches,
         IRelationalConnection connection,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         await outer.CreateSavepointAsync(Savepoint, cancellation);
         int saved;

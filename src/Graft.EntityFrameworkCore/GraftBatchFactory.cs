@@ -9,17 +9,20 @@ namespace Graft.EntityFrameworkCore;
 internal sealed class GraftBatchFactory(
     ModificationCommandBatchFactoryDependencies dependencies,
     RelationalCommandBuilderDependencies commandDependencies,
-    IDbContextOptions options)
-    : IModificationCommandBatchFactory
+    IDbContextOptions options
+) : IModificationCommandBatchFactory
 {
     // The default is large, because a save that exceeds one batch needs a transaction, whose statements every node
     // executes again.
     private readonly int _sizeMax = options.FindExtension<GraftOptionsExtension>()?.MaxBatchSize ?? 10_000;
 
     // An application that disables automatic transactions expects each row to be saved independently.
-    public ModificationCommandBatch Create() => new GraftBatch(
-        dependencies,
-        commandDependencies,
-        dependencies.CurrentContext.Context.Database.AutoTransactionBehavior == AutoTransactionBehavior.Never
-            ? 1 : _sizeMax);
+    public ModificationCommandBatch Create() =>
+        new GraftBatch(
+            dependencies,
+            commandDependencies,
+            dependencies.CurrentContext.Context.Database.AutoTransactionBehavior == AutoTransactionBehavior.Never
+                ? 1
+                : _sizeMax
+        );
 }

@@ -11,11 +11,18 @@ internal sealed class GraftCodeGenerator(ProviderCodeGeneratorDependencies depen
 {
     private static readonly MethodInfo UseGraft = typeof(GraftDbContextOptionsBuilderExtensions).GetMethod(
         nameof(GraftDbContextOptionsBuilderExtensions.UseGraft),
-        [typeof(DbContextOptionsBuilder), typeof(string), typeof(Action<GraftDbContextOptionsBuilder>)])!;
+        [typeof(DbContextOptionsBuilder), typeof(string), typeof(Action<GraftDbContextOptionsBuilder>)]
+    )!;
 
     public override MethodCallCodeFragment GenerateUseProvider(
-        string connectionString, MethodCallCodeFragment? providerOptions) =>
-        providerOptions is null ? new MethodCallCodeFragment(UseGraft, connectionString)
+        string connectionString,
+        MethodCallCodeFragment? providerOptions
+    ) =>
+        providerOptions is null
+            ? new MethodCallCodeFragment(UseGraft, connectionString)
             : new MethodCallCodeFragment(
-                UseGraft, connectionString, new NestedClosureCodeFragment("x", providerOptions));
+                UseGraft,
+                connectionString,
+                new NestedClosureCodeFragment("x", providerOptions)
+            );
 }

@@ -11,27 +11,32 @@ namespace Graft.EntityFrameworkCore;
 /// tables.
 /// </summary>
 internal sealed class GraftDatabaseCreator(
-    RelationalDatabaseCreatorDependencies dependencies, IRawSqlCommandBuilder commands)
-    : RelationalDatabaseCreator(dependencies)
+    RelationalDatabaseCreatorDependencies dependencies,
+    IRawSqlCommandBuilder commands
+) : RelationalDatabaseCreator(dependencies)
 {
-    private const string CountTables =
-        """
+    private const string CountTables = """
         SELECT COUNT(*) FROM "sqlite_master"
         WHERE "type" = 'table' AND "name" NOT LIKE 'sqlite~_%' ESCAPE '~' AND "name" NOT LIKE '~_graft~_%' ESCAPE '~';
         """;
 
     // Views come first, then virtual tables, which drop their own shadow tables.
-    private const string ListTables =
-        """
+    private const string ListTables = """
         SELECT "type" = 'view', "name" FROM pragma_table_list
         WHERE "schema" = 'main' AND "type" IN ('view', 'virtual', 'table')
             AND "name" NOT LIKE 'sqlite~_%' ESCAPE '~' AND "name" NOT LIKE '~_graft~_%' ESCAPE '~'
         ORDER BY "type" = 'table', "type" = 'virtual', "name";
         """;
 
-    private RelationalCommandParameterObject Parameters => new(
-        Dependencies.Connection, null, null, Dependencies.CurrentContext.Context, Dependencies.CommandLogger,
-        CommandSource.Migrations);
+    private RelationalCommandParameterObject Parameters =>
+        new(
+            Dependencies.Connection,
+            null,
+            null,
+            Dependencies.CurrentContext.Context,
+            Dependencies.CommandLogger,
+            CommandSource.Migrations
+        );
 
     /// <summary>
     /// Checks that the cluster responds. Health checks call this, so a failure is not logged as a command error.
@@ -67,9 +72,7 @@ internal sealed class GraftDatabaseCreator(
         }
     }
 
-    public override void Create()
-    {
-    }
+    public override void Create() { }
 
     public override bool HasTables() => (long)commands.Build(CountTables).ExecuteScalar(Parameters)! != 0;
 
@@ -158,8 +161,11 @@ internal sealed class GraftDatabaseCreator(
     public override async Task DeleteAsync(CancellationToken cancellationToken = default)
     {
         var drops = new StringBuilder();
-        await using (RelationalDataReader found =
-            await commands.Build(ListTables).ExecuteReaderAsync(Parameters, cancellationToken))
+        await using (
+            RelationalDataReader found = await commands
+                .Build(ListTables)
+                .ExecuteReaderAsync(Parameters, cancellationToken)
+        )
         {
             while (await found.ReadAsync(cancellationToken))
             {
@@ -191,7 +197,8 @@ internal sealed class GraftDatabaseCreator(
         failed.Message.Contains("already exists", StringComparison.Ordinal);
 
     private void AppendDrop(StringBuilder drops, DbDataReader table) =>
-        drops.Append(table.GetInt64(0) != 0 ? "DROP VIEW IF EXISTS " : "DROP TABLE IF EXISTS ")
+        drops
+            .Append(table.GetInt64(0) != 0 ? "DROP VIEW IF EXISTS " : "DROP TABLE IF EXISTS ")
             .Append(Dependencies.SqlGenerationHelper.DelimitIdentifier(table.GetString(1)))
             .AppendLine(Dependencies.SqlGenerationHelper.StatementTerminator);
 

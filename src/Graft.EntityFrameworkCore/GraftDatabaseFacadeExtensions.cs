@@ -33,14 +33,16 @@ public static class GraftDatabaseFacadeExtensions
     public static Task InTransactionAsync(
         this DatabaseFacade database,
         Func<CancellationToken, Task> function,
-        CancellationToken cancellationToken = default) =>
+        CancellationToken cancellationToken = default
+    ) =>
         database.InTransactionAsync(
             async cancellation =>
             {
                 await function(cancellation);
                 return true;
             },
-            cancellationToken);
+            cancellationToken
+        );
 
     /// <inheritdoc cref="InTransactionAsync(DatabaseFacade, Func{CancellationToken, Task}, CancellationToken)"/>
     /// <typeparam name="T">The function's result type.</typeparam>
@@ -48,7 +50,8 @@ public static class GraftDatabaseFacadeExtensions
     public static Task<T> InTransactionAsync<T>(
         this DatabaseFacade database,
         Func<CancellationToken, Task<T>> function,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(database);
         ArgumentNullException.ThrowIfNull(function);
@@ -57,7 +60,8 @@ public static class GraftDatabaseFacadeExtensions
         {
             throw new InvalidOperationException(
                 "The context has changes that aren't saved. Save them first, or make them in the function, which may "
-                + "run several times.");
+                    + "run several times."
+            );
         }
 
         var strategy = new GraftRetryingExecutionStrategy(context);
@@ -71,6 +75,7 @@ public static class GraftDatabaseFacadeExtensions
                 return result;
             },
             (_, cancellation) => strategy.HasTakenEffectAsync(cancellation),
-            cancellationToken);
+            cancellationToken
+        );
     }
 }

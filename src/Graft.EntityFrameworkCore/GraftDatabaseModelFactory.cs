@@ -17,12 +17,12 @@ namespace Graft.EntityFrameworkCore;
 /// inferred from the data in the cluster.
 /// </summary>
 internal sealed class GraftDatabaseModelFactory(
-    IDiagnosticsLogger<DbLoggerCategory.Scaffolding> logger, IRelationalTypeMappingSource types)
-    : SqliteDatabaseModelFactory(logger, types)
+    IDiagnosticsLogger<DbLoggerCategory.Scaffolding> logger,
+    IRelationalTypeMappingSource types
+) : SqliteDatabaseModelFactory(logger, types)
 {
     // Skip shadow tables, which are created along with their virtual table.
-    private const string ListSchema =
-        """
+    private const string ListSchema = """
         SELECT "sql" FROM "sqlite_master" AS "item"
         WHERE "sql" IS NOT NULL AND "name" NOT LIKE '~_graft~_%' ESCAPE '~' AND "name" NOT LIKE 'sqlite~_%' ESCAPE '~'
             AND "name" <> '__EFMigrationsLock'

@@ -20,5 +20,8 @@ public sealed class GraftDbContextOptionsBuilder(DbContextOptionsBuilder options
     /// <param name="maxRetryDelay">The maximum delay between attempts. The default is 5 s.</param>
     public GraftDbContextOptionsBuilder EnableRetryOnFailure(int maxRetryCount = 10, TimeSpan? maxRetryDelay = null) =>
         ExecutionStrategy(dependencies => new GraftRetryingExecutionStrategy(
-            dependencies, maxRetryCount, maxRetryDelay ?? GraftRetryingExecutionStrategy.DefaultMaxRetryDelay));
+            dependencies,
+            maxRetryCount,
+            maxRetryDelay ?? GraftRetryingExecutionStrategy.DefaultMaxRetryDelay
+        ));
 }

@@ -15,8 +15,9 @@ public static class GraftDbContextOptionsBuilderExtensions
     /// <param name="optionsBuilder">The context's options builder.</param>
     /// <param name="graftOptionsAction">Configures provider-specific options.</param>
     public static DbContextOptionsBuilder UseGraft(
-        this DbContextOptionsBuilder optionsBuilder, Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null) =>
-        Use(optionsBuilder, static options => options, graftOptionsAction);
+        this DbContextOptionsBuilder optionsBuilder,
+        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null
+    ) => Use(optionsBuilder, static options => options, graftOptionsAction);
 
     /// <summary>Configures the context to connect to a Graft cluster with a connection string.</summary>
     /// <param name="optionsBuilder">The context's options builder.</param>
@@ -25,11 +26,13 @@ public static class GraftDbContextOptionsBuilderExtensions
     public static DbContextOptionsBuilder UseGraft(
         this DbContextOptionsBuilder optionsBuilder,
         string? connectionString,
-        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null) =>
+        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null
+    ) =>
         Use(
             optionsBuilder,
             options => (GraftOptionsExtension)options.WithDataSource(null).WithConnectionString(connectionString),
-            graftOptionsAction);
+            graftOptionsAction
+        );
 
     /// <summary>Configures the context to use an existing connection to a Graft cluster.</summary>
     /// <param name="optionsBuilder">The context's options builder.</param>
@@ -42,22 +45,25 @@ public static class GraftDbContextOptionsBuilderExtensions
         this DbContextOptionsBuilder optionsBuilder,
         DbConnection connection,
         bool contextOwnsConnection = false,
-        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null)
+        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null
+    )
     {
         ArgumentNullException.ThrowIfNull(connection);
         if (connection is SqliteConnection)
         {
             throw new ArgumentException(
                 "UseGraft got a SqliteConnection, which opens a local file. Give it a GraftConnection or a connection "
-                + "string such as Host=a:8080,b:8080,c:8080.",
-                nameof(connection));
+                    + "string such as Host=a:8080,b:8080,c:8080.",
+                nameof(connection)
+            );
         }
 
         return Use(
             optionsBuilder,
-            options => (GraftOptionsExtension)options.WithDataSource(null)
-                .WithConnection(connection, contextOwnsConnection),
-            graftOptionsAction);
+            options =>
+                (GraftOptionsExtension)options.WithDataSource(null).WithConnection(connection, contextOwnsConnection),
+            graftOptionsAction
+        );
     }
 
     /// <summary>Configures the context to get its connections from a Graft data source.</summary>
@@ -67,7 +73,8 @@ public static class GraftDbContextOptionsBuilderExtensions
     public static DbContextOptionsBuilder UseGraft(
         this DbContextOptionsBuilder optionsBuilder,
         DbDataSource dataSource,
-        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null)
+        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null
+    )
     {
         ArgumentNullException.ThrowIfNull(dataSource);
         return Use(optionsBuilder, options => options.WithDataSource(dataSource), graftOptionsAction);
@@ -77,7 +84,8 @@ public static class GraftDbContextOptionsBuilderExtensions
     /// <typeparam name="TContext">The context type.</typeparam>
     public static DbContextOptionsBuilder<TContext> UseGraft<TContext>(
         this DbContextOptionsBuilder<TContext> optionsBuilder,
-        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null)
+        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null
+    )
         where TContext : DbContext =>
         (DbContextOptionsBuilder<TContext>)UseGraft((DbContextOptionsBuilder)optionsBuilder, graftOptionsAction);
 
@@ -86,10 +94,11 @@ public static class GraftDbContextOptionsBuilderExtensions
     public static DbContextOptionsBuilder<TContext> UseGraft<TContext>(
         this DbContextOptionsBuilder<TContext> optionsBuilder,
         string? connectionString,
-        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null)
+        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null
+    )
         where TContext : DbContext =>
-        (DbContextOptionsBuilder<TContext>)UseGraft(
-            (DbContextOptionsBuilder)optionsBuilder, connectionString, graftOptionsAction);
+        (DbContextOptionsBuilder<TContext>)
+            UseGraft((DbContextOptionsBuilder)optionsBuilder, connectionString, graftOptionsAction);
 
     /// <summary>Configures the context to use an existing connection to a Graft cluster.</summary>
     /// <param name="optionsBuilder">The context's options builder.</param>
@@ -103,31 +112,38 @@ public static class GraftDbContextOptionsBuilderExtensions
         this DbContextOptionsBuilder<TContext> optionsBuilder,
         DbConnection connection,
         bool contextOwnsConnection = false,
-        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null)
+        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null
+    )
         where TContext : DbContext =>
-        (DbContextOptionsBuilder<TContext>)UseGraft(
-            (DbContextOptionsBuilder)optionsBuilder, connection, contextOwnsConnection, graftOptionsAction);
+        (DbContextOptionsBuilder<TContext>)
+            UseGraft((DbContextOptionsBuilder)optionsBuilder, connection, contextOwnsConnection, graftOptionsAction);
 
     /// <inheritdoc cref="UseGraft(DbContextOptionsBuilder, DbDataSource, Action{GraftDbContextOptionsBuilder}?)"/>
     /// <typeparam name="TContext">The context type.</typeparam>
     public static DbContextOptionsBuilder<TContext> UseGraft<TContext>(
         this DbContextOptionsBuilder<TContext> optionsBuilder,
         DbDataSource dataSource,
-        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null)
+        Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null
+    )
         where TContext : DbContext =>
-        (DbContextOptionsBuilder<TContext>)UseGraft(
-            (DbContextOptionsBuilder)optionsBuilder, dataSource, graftOptionsAction);
+        (DbContextOptionsBuilder<TContext>)
+            UseGraft((DbContextOptionsBuilder)optionsBuilder, dataSource, graftOptionsAction);
 
     private static DbContextOptionsBuilder Use(
         DbContextOptionsBuilder builder,
         Func<GraftOptionsExtension, GraftOptionsExtension> change,
-        Action<GraftDbContextOptionsBuilder>? more)
+        Action<GraftDbContextOptionsBuilder>? more
+    )
     {
         var infrastructure = (IDbContextOptionsBuilderInfrastructure)builder;
         infrastructure.AddOrUpdateExtension(
-            change(builder.Options.FindExtension<GraftOptionsExtension>() ?? new GraftOptionsExtension()));
-        infrastructure.AddOrUpdateExtension(RelationalOptionsExtension.WithDefaultWarningConfiguration(
-            builder.Options.FindExtension<CoreOptionsExtension>() ?? new CoreOptionsExtension()));
+            change(builder.Options.FindExtension<GraftOptionsExtension>() ?? new GraftOptionsExtension())
+        );
+        infrastructure.AddOrUpdateExtension(
+            RelationalOptionsExtension.WithDefaultWarningConfiguration(
+                builder.Options.FindExtension<CoreOptionsExtension>() ?? new CoreOptionsExtension()
+            )
+        );
         more?.Invoke(new GraftDbContextOptionsBuilder(builder));
         return builder;
     }

@@ -12,8 +12,8 @@ internal sealed class GraftHistoryRepository(HistoryRepositoryDependencies depen
 
     protected override string ExistsSql =>
         $"""
-        SELECT COUNT(*) FROM "sqlite_master" WHERE "type" = 'table' AND "name" = {Literal(TableName)};
-        """;
+            SELECT COUNT(*) FROM "sqlite_master" WHERE "type" = 'table' AND "name" = {Literal(TableName)};
+            """;
 
     public override string GetCreateIfNotExistsScript() =>
         GetCreateScript().Replace("CREATE TABLE ", "CREATE TABLE IF NOT EXISTS ", StringComparison.Ordinal);
@@ -31,18 +31,24 @@ internal sealed class GraftHistoryRepository(HistoryRepositoryDependencies depen
     }
 
     public override async Task<IMigrationsDatabaseLock> AcquireDatabaseLockAsync(
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default
+    )
     {
         Dependencies.MigrationsLogger.AcquiringMigrationLock();
         return await MigrationLock.AcquireAsync(
-            this, ((GraftRelationalConnection)Dependencies.Connection).CreateSeparate(), cancellationToken);
+            this,
+            ((GraftRelationalConnection)Dependencies.Connection).CreateSeparate(),
+            cancellationToken
+        );
     }
 
     protected override bool InterpretExistsResult(object? value) => value is long and not 0;
 
-    private static NotSupportedException NoCondition() => new(
-        "SQL of SQLite has no IF, so there are no idempotent scripts. Use 'dotnet ef database update' or a bundle "
-        + "('dotnet ef migrations bundle'): they apply what is missing.");
+    private static NotSupportedException NoCondition() =>
+        new(
+            "SQL of SQLite has no IF, so there are no idempotent scripts. Use 'dotnet ef database update' or a bundle "
+                + "('dotnet ef migrations bundle'): they apply what is missing."
+        );
 
     private string Literal(string text) =>
         Dependencies.TypeMappingSource.GetMapping(typeof(string)).GenerateSqlLiteral(text);

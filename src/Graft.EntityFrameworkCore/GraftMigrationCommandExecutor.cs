@@ -16,8 +16,8 @@ internal sealed class GraftMigrationCommandExecutor(
     IExecutionStrategy strategy,
     IRawSqlCommandBuilder sql,
     IRelationalCommandDiagnosticsLogger logger,
-    ICurrentDbContext currentContext)
-    : IMigrationCommandExecutor
+    ICurrentDbContext currentContext
+) : IMigrationCommandExecutor
 {
     public void ExecuteNonQuery(IEnumerable<MigrationCommand> migrationCommands, IRelationalConnection connection) =>
         ExecuteNonQuery([.. migrationCommands], connection, new MigrationExecutionState(), commitTransaction: true);
@@ -27,21 +27,31 @@ internal sealed class GraftMigrationCommandExecutor(
         IRelationalConnection connection,
         MigrationExecutionState executionState,
         bool commitTransaction,
-        IsolationLevel? isolationLevel = null)
+        IsolationLevel? isolationLevel = null
+    )
     {
         ThrowIfInTransaction(migrationCommands, connection, executionState);
         using TransactionScope apart = SuppressAmbient();
         return strategy.Execute(
-            this, (_, self) => self.Run(migrationCommands, connection, executionState), verifySucceeded: null);
+            this,
+            (_, self) => self.Run(migrationCommands, connection, executionState),
+            verifySucceeded: null
+        );
     }
 
     public Task ExecuteNonQueryAsync(
         IEnumerable<MigrationCommand> migrationCommands,
         IRelationalConnection connection,
-        CancellationToken cancellationToken = default) =>
+        CancellationToken cancellationToken = default
+    ) =>
         ExecuteNonQueryAsync(
-            [.. migrationCommands], connection, new MigrationExecutionState(), commitTransaction: true, null,
-            cancellationToken);
+            [.. migrationCommands],
+            connection,
+            new MigrationExecutionState(),
+            commitTransaction: true,
+            null,
+            cancellationToken
+        );
 
     public async Task<int> ExecuteNonQueryAsync(
         IReadOnlyList<MigrationCommand> migrationCommands,
@@ -49,7 +59,8 @@ internal sealed class GraftMigrationCommandExecutor(
         MigrationExecutionState executionState,
         bool commitTransaction,
         IsolationLevel? isolationLevel = null,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default
+    )
     {
         ThrowIfInTransaction(migrationCommands, connection, executionState);
         using TransactionScope apart = SuppressAmbient();
@@ -57,14 +68,18 @@ internal sealed class GraftMigrationCommandExecutor(
             this,
             (_, self, cancellation) => self.RunAsync(migrationCommands, connection, executionState, cancellation),
             verifySucceeded: null,
-            cancellationToken);
+            cancellationToken
+        );
     }
 
     private static TransactionScope SuppressAmbient() =>
         new(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
 
     private void ThrowIfInTransaction(
-        IReadOnlyList<MigrationCommand> commands, IRelationalConnection connection, MigrationExecutionState state)
+        IReadOnlyList<MigrationCommand> commands,
+        IRelationalConnection connection,
+        MigrationExecutionState state
+    )
     {
         if (connection.CurrentTransaction is null || state.Transaction is not null)
         {
@@ -73,17 +88,23 @@ internal sealed class GraftMigrationCommandExecutor(
 
         // The foreign_keys pragma has no effect within a transaction, so dropping a table would delete the rows that
         // reference it.
-        if (strategy.RetriesOnFailure
-            || commands.Any(static each => each.TransactionSuppressed || ForeignKeySwitch.Is(each)))
+        if (
+            strategy.RetriesOnFailure
+            || commands.Any(static each => each.TransactionSuppressed || ForeignKeySwitch.Is(each))
+        )
         {
             throw new NotSupportedException(
                 "This migration makes a table anew or has a command that can't run in a transaction, and the "
-                + "application has begun one. Migrate without it: each migration takes effect as a whole anyway.");
+                    + "application has begun one. Migrate without it: each migration takes effect as a whole anyway."
+            );
         }
     }
 
     private int Run(
-        IReadOnlyList<MigrationCommand> commands, IRelationalConnection connection, MigrationExecutionState state)
+        IReadOnlyList<MigrationCommand> commands,
+        IRelationalConnection connection,
+        MigrationExecutionState state
+    )
     {
         connection.Open();
         try
@@ -118,7 +139,8 @@ internal sealed class GraftMigrationCommandExecutor(
         IReadOnlyList<MigrationCommand> commands,
         IRelationalConnection connection,
         MigrationExecutionState state,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         await connection.OpenAsync(cancellation);
         try
@@ -175,9 +197,7 @@ internal sealed class GraftMigrationCommandExecutor(
             Append(text, commands[at].CommandText);
         }
 
-        return (
-            new MigrationCommand(sql.Build(text.ToString()), currentContext.Context, logger),
-            end);
+        return (new MigrationCommand(sql.Build(text.ToString()), currentContext.Context, logger), end);
     }
 
     // An application's SQL may lack its final semicolon or end in a comment.

@@ -11,16 +11,21 @@ namespace Graft.EntityFrameworkCore;
 /// transaction, which splits the migration into steps. This class moves the pragma to the start instead.
 /// </summary>
 internal sealed class GraftMigrationsSqlGenerator(
-    MigrationsSqlGeneratorDependencies dependencies, IRelationalAnnotationProvider annotations)
-    : SqliteMigrationsSqlGenerator(dependencies, annotations)
+    MigrationsSqlGeneratorDependencies dependencies,
+    IRelationalAnnotationProvider annotations
+) : SqliteMigrationsSqlGenerator(dependencies, annotations)
 {
     public override IReadOnlyList<MigrationCommand> Generate(
         IReadOnlyList<MigrationOperation> operations,
         IModel? model = null,
-        MigrationsSqlGenerationOptions options = MigrationsSqlGenerationOptions.Default)
+        MigrationsSqlGenerationOptions options = MigrationsSqlGenerationOptions.Default
+    )
     {
-        IReadOnlyList<MigrationCommand> commands =
-            base.Generate(new TableAlteration(Dependencies, model).Rewrite(operations), model, options);
+        IReadOnlyList<MigrationCommand> commands = base.Generate(
+            new TableAlteration(Dependencies, model).Rewrite(operations),
+            model,
+            options
+        );
         if (!commands.Any(ForeignKeySwitch.Is))
         {
             return commands;
@@ -69,7 +74,8 @@ internal sealed class GraftMigrationsSqlGenerator(
         string name,
         ColumnOperation operation,
         IModel? model,
-        MigrationCommandListBuilder builder)
+        MigrationCommandListBuilder builder
+    )
     {
         base.ColumnDefinition(schema, table, name, operation, model, builder);
         if (operation[TableAlteration.Reference] is not AddForeignKeyOperation key)
@@ -78,7 +84,8 @@ internal sealed class GraftMigrationsSqlGenerator(
         }
 
         ISqlGenerationHelper helper = Dependencies.SqlGenerationHelper;
-        builder.Append($" CONSTRAINT {helper.DelimitIdentifier(key.Name)}")
+        builder
+            .Append($" CONSTRAINT {helper.DelimitIdentifier(key.Name)}")
             .Append($" REFERENCES {helper.DelimitIdentifier(key.PrincipalTable)}");
         if (key.PrincipalColumns is [var column])
         {

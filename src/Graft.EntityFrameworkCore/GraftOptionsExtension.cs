@@ -10,9 +10,7 @@ namespace Graft.EntityFrameworkCore;
 public sealed class GraftOptionsExtension : RelationalOptionsExtension
 {
     /// <summary>Creates an instance with default options.</summary>
-    public GraftOptionsExtension()
-    {
-    }
+    public GraftOptionsExtension() { }
 
     private GraftOptionsExtension(GraftOptionsExtension other)
         : base(other) => DataSource = other.DataSource;

@@ -10,8 +10,8 @@ namespace Graft.EntityFrameworkCore;
 internal sealed class GraftQueryPreprocessor(
     QueryTranslationPreprocessorDependencies dependencies,
     RelationalQueryTranslationPreprocessorDependencies relationalDependencies,
-    QueryCompilationContext compilation)
-    : RelationalQueryTranslationPreprocessor(dependencies, relationalDependencies, compilation)
+    QueryCompilationContext compilation
+) : RelationalQueryTranslationPreprocessor(dependencies, relationalDependencies, compilation)
 {
     public override Expression Process(Expression query) =>
         base.Process(new LocalTimeVisitor(QueryCompilationContext).Visit(query));
@@ -23,7 +23,8 @@ internal sealed class GraftQueryPreprocessor(
             && node.Member.Name is nameof(DateTime.Now) or nameof(DateTime.Today)
                 ? compilation.RegisterRuntimeParameter(
                     $"local{node.Member.Name}",
-                    Expression.Lambda(node, QueryCompilationContext.QueryContextParameter))
+                    Expression.Lambda(node, QueryCompilationContext.QueryContextParameter)
+                )
                 : base.VisitMember(node);
     }
 }
@@ -31,8 +32,8 @@ internal sealed class GraftQueryPreprocessor(
 /// <summary>Creates the preprocessor for each query.</summary>
 internal sealed class GraftQueryPreprocessorFactory(
     QueryTranslationPreprocessorDependencies dependencies,
-    RelationalQueryTranslationPreprocessorDependencies relationalDependencies)
-    : IQueryTranslationPreprocessorFactory
+    RelationalQueryTranslationPreprocessorDependencies relationalDependencies
+) : IQueryTranslationPreprocessorFactory
 {
     public QueryTranslationPreprocessor Create(QueryCompilationContext queryCompilationContext) =>
         new GraftQueryPreprocessor(dependencies, relationalDependencies, queryCompilationContext);

@@ -26,10 +26,12 @@ internal sealed class GraftRelationalConnection(RelationalConnectionDependencies
     private Func<DbConnection> FindSource()
     {
         string? told = ConnectionString;
-        DbDataSource? source = told is not null ? null
+        DbDataSource? source = told is not null
+            ? null
             : Dependencies.ContextOptions.FindExtension<GraftOptionsExtension>()?.DataSource
-                ?? Dependencies.ContextOptions.FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider
-                    ?.GetService<GraftDataSource>();
+                ?? Dependencies
+                    .ContextOptions.FindExtension<CoreOptionsExtension>()
+                    ?.ApplicationServiceProvider?.GetService<GraftDataSource>();
         return source is null ? () => new GraftConnection(told) : source.CreateConnection;
     }
 }

@@ -31,18 +31,17 @@ public class GraftRetryingExecutionStrategy : ExecutionStrategy
     /// <param name="maxRetryCount">The maximum number of retries.</param>
     /// <param name="maxRetryDelay">The maximum delay between attempts.</param>
     public GraftRetryingExecutionStrategy(
-        ExecutionStrategyDependencies dependencies, int maxRetryCount, TimeSpan maxRetryDelay)
-        : base(dependencies, maxRetryCount, maxRetryDelay)
-    {
-    }
+        ExecutionStrategyDependencies dependencies,
+        int maxRetryCount,
+        TimeSpan maxRetryDelay
+    )
+        : base(dependencies, maxRetryCount, maxRetryDelay) { }
 
     /// <summary>Creates the strategy for a context.</summary>
     /// <param name="context">The context.</param>
     /// <param name="maxRetryCount">The maximum number of retries.</param>
     public GraftRetryingExecutionStrategy(DbContext context, int maxRetryCount = 10)
-        : base(context, maxRetryCount, DefaultMaxRetryDelay)
-    {
-    }
+        : base(context, maxRetryCount, DefaultMaxRetryDelay) { }
 
     /// <summary>Creates a strategy that retries until the command timeout elapses.</summary>
     internal GraftRetryingExecutionStrategy(DbContext context)
@@ -60,7 +59,8 @@ public class GraftRetryingExecutionStrategy : ExecutionStrategy
         await database.OpenConnectionAsync(cancellation);
         try
         {
-            bool hasTakenEffect = _unknown is { } write
+            bool hasTakenEffect =
+                _unknown is { } write
                 && await ((GraftConnection)database.GetDbConnection()).HasTakenEffectAsync(write, cancellation);
             _isVoid = !hasTakenEffect;
             return hasTakenEffect;
@@ -89,8 +89,10 @@ public class GraftRetryingExecutionStrategy : ExecutionStrategy
     /// <inheritdoc/>
     protected override TimeSpan? GetNextDelay(Exception lastException)
     {
-        if (ExceptionsEncountered.Count > MaxRetryCount
-            || (_secondsMax > 0 && Stopwatch.GetElapsedTime(_began).TotalSeconds > _secondsMax))
+        if (
+            ExceptionsEncountered.Count > MaxRetryCount
+            || (_secondsMax > 0 && Stopwatch.GetElapsedTime(_began).TotalSeconds > _secondsMax)
+        )
         {
             return null;
         }
@@ -105,6 +107,8 @@ public class GraftRetryingExecutionStrategy : ExecutionStrategy
     }
 
     // Entity Framework wraps the exceptions thrown during a save.
-    private static bool IsConflict(Exception failure) => CallOnWrappedException(
-        failure, static cause => (cause as GraftSqlException)?.SqliteExtendedErrorCode == ConflictCode);
+    private static bool IsConflict(Exception failure) =>
+        CallOnWrappedException(failure, static cause =>
+            (cause as GraftSqlException)?.SqliteExtendedErrorCode == ConflictCode
+        );
 }

@@ -22,13 +22,16 @@ public static class GraftServiceCollectionExtensions
         this IServiceCollection services,
         string? connectionString,
         Action<GraftDbContextOptionsBuilder>? graftOptionsAction = null,
-        Action<DbContextOptionsBuilder>? optionsAction = null)
+        Action<DbContextOptionsBuilder>? optionsAction = null
+    )
         where TContext : DbContext =>
-        services.AddDbContext<TContext>((_, options) =>
-        {
-            optionsAction?.Invoke(options);
-            options.UseGraft(connectionString, graftOptionsAction);
-        });
+        services.AddDbContext<TContext>(
+            (_, options) =>
+            {
+                optionsAction?.Invoke(options);
+                options.UseGraft(connectionString, graftOptionsAction);
+            }
+        );
 
     /// <summary>
     /// Registers the provider's services in Entity Framework's internal service container. Needed only with

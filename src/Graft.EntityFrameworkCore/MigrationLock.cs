@@ -24,8 +24,7 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
 
     // Matches the table that Entity Framework creates for SQLite, because an imported database may already contain it,
     // even with a row.
-    private static readonly string Take =
-        $"""
+    private static readonly string Take = $"""
         CREATE TABLE IF NOT EXISTS "{Table}" (
             "Id" INTEGER NOT NULL CONSTRAINT "PK_{Table}" PRIMARY KEY,
             "Timestamp" TEXT NOT NULL
@@ -36,8 +35,7 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
         RETURNING "Timestamp";
         """;
 
-    private const string Renew =
-        $"""
+    private const string Renew = $"""
         UPDATE "{Table}" SET "Timestamp" = {Now} WHERE "Id" = 1 AND "Timestamp" = @since RETURNING "Timestamp";
         """;
 
@@ -68,7 +66,10 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
     /// <param name="connection">A dedicated connection, which the lock disposes.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     internal static async Task<MigrationLock> AcquireAsync(
-        IHistoryRepository history, DbConnection connection, CancellationToken cancellation)
+        IHistoryRepository history,
+        DbConnection connection,
+        CancellationToken cancellation
+    )
     {
         try
         {
@@ -97,11 +98,12 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
     internal static async Task<string?> TryTakeAsync(DbConnection connection, CancellationToken cancellation) =>
         await ExecuteAsync(connection, Take, null, cancellation) as string;
 
-    public void Dispose() => Wait(async () =>
-    {
-        await DisposeAsync();
-        return true;
-    });
+    public void Dispose() =>
+        Wait(async () =>
+        {
+            await DisposeAsync();
+            return true;
+        });
 
     public async ValueTask DisposeAsync()
     {
@@ -115,7 +117,11 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
         try
         {
             await ExecuteAsync(
-                _connection, $"""DELETE FROM "{Table}" WHERE "Id" = 1 AND "Timestamp" = @since;""", _since, default);
+                _connection,
+                $"""DELETE FROM "{Table}" WHERE "Id" = 1 AND "Timestamp" = @since;""",
+                _since,
+                default
+            );
         }
         catch (DbException)
         {
@@ -129,12 +135,15 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
     }
 
 #pragma warning disable VSTHRD002 // Migrate() is synchronous. The work runs on other threads and never needs this one.
-    private static T Wait<T>(Func<Task<T>> work) =>
-        Task.Run(work, CancellationToken.None).GetAwaiter().GetResult();
+    private static T Wait<T>(Func<Task<T>> work) => Task.Run(work, CancellationToken.None).GetAwaiter().GetResult();
 #pragma warning restore VSTHRD002
 
     private static async Task<object?> ExecuteAsync(
-        DbConnection connection, string text, string? since, CancellationToken cancellation)
+        DbConnection connection,
+        string text,
+        string? since,
+        CancellationToken cancellation
+    )
     {
         await using DbCommand command = connection.CreateCommand();
         command.CommandText = text;
@@ -159,11 +168,7 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
                 {
                     // Never cancel a renewal: an interrupted one may have changed the timestamp that the release must
                     // match.
-                    object? renewed = await ExecuteAsync(
-                        _connection,
-                        Renew,
-                        _since,
-                        CancellationToken.None);
+                    object? renewed = await ExecuteAsync(_connection, Renew, _since, CancellationToken.None);
                     _since = renewed as string ?? _since;
                 }
                 catch (DbException)

@@ -13,14 +13,19 @@ namespace Graft.EntityFrameworkCore;
 /// <param name="built">The SQL text and its parameters.</param>
 /// <param name="expected">The number of rows that each statement must change, or null for any number.</param>
 internal sealed class SaveCommand(
-    RelationalCommandBuilderDependencies dependencies, IRelationalCommand built, IReadOnlyList<int?> expected)
-    : RelationalCommand(dependencies, built.CommandText, built.LogCommandText, built.Parameters)
+    RelationalCommandBuilderDependencies dependencies,
+    IRelationalCommand built,
+    IReadOnlyList<int?> expected
+) : RelationalCommand(dependencies, built.CommandText, built.LogCommandText, built.Parameters)
 {
     /// <summary>The most recently created command and its id in Entity Framework's events.</summary>
     internal (DbCommand Command, Guid Id)? Last { get; private set; }
 
     public override DbCommand CreateDbCommand(
-        RelationalCommandParameterObject parameterObject, Guid commandId, DbCommandMethod commandMethod)
+        RelationalCommandParameterObject parameterObject,
+        Guid commandId,
+        DbCommandMethod commandMethod
+    )
     {
         DbCommand command = base.CreateDbCommand(parameterObject, commandId, commandMethod);
         if (command is GraftCommand own)
@@ -31,7 +36,8 @@ internal sealed class SaveCommand(
         {
             throw new InvalidOperationException(
                 $"An interceptor has replaced the GraftCommand of a save by a {command.GetType()}, which can't undo "
-                + "the save if one of its rows is missing. Begin a transaction first, or leave this command as it is.");
+                    + "the save if one of its rows is missing. Begin a transaction first, or leave this command as it is."
+            );
         }
 
         Last = (command, commandId);

@@ -54,8 +54,8 @@ internal sealed class TableAlteration(MigrationsSqlGeneratorDependencies depende
                 case DropColumnOperation dropped when IsDroppedAlone(dropped, operations):
                     rewritten.Add(Alter(dropped.Table, $"DROP COLUMN {Delimit(dropped.Name)}"));
                     break;
-                case AddForeignKeyOperation key when operations.OfType<CreateTableOperation>().Any(
-                    created => created.Name == key.Table):
+                case AddForeignKeyOperation key
+                    when operations.OfType<CreateTableOperation>().Any(created => created.Name == key.Table):
                     rewritten.Add(key);
                     break;
                 case AddColumnOperation { Comment: not null } or AlterColumnOperation or DropColumnOperation:
@@ -75,33 +75,46 @@ internal sealed class TableAlteration(MigrationsSqlGeneratorDependencies depende
 
     // The SQLite generator rebuilds tables last. An application's SQL may rely on that to read a column dropped earlier
     // in the migration, or to fill one that becomes NOT NULL.
-    private static bool HasSqlAfterChange(IReadOnlyList<MigrationOperation> operations) => operations
-        .SkipWhile(static each =>
-            each is not (AddCheckConstraintOperation or AlterColumnOperation or DropColumnOperation))
-        .Any(static each => each is SqlOperation);
+    private static bool HasSqlAfterChange(IReadOnlyList<MigrationOperation> operations) =>
+        operations
+            .SkipWhile(static each =>
+                each is not (AddCheckConstraintOperation or AlterColumnOperation or DropColumnOperation)
+            )
+            .Any(static each => each is SqlOperation);
 
     private static SqlOperation Switch(string pragma) => new() { Sql = pragma, SuppressTransaction = true };
 
     // A rebuild drops several columns at once, including computed columns that depend on each other. It also orders the
     // columns as in the model, which matters if other columns are added.
     private static bool IsDroppedAlone(DropColumnOperation dropped, IReadOnlyList<MigrationOperation> operations) =>
-        operations.Count(each => each switch
-        {
-            DropColumnOperation other => other.Table == dropped.Table,
-            AddColumnOperation other => other.Table == dropped.Table,
-            RenameColumnOperation other => other.Table == dropped.Table,
-            _ => false,
-        }) == 1;
+        operations.Count(each =>
+            each switch
+            {
+                DropColumnOperation other => other.Table == dropped.Table,
+                AddColumnOperation other => other.Table == dropped.Table,
+                RenameColumnOperation other => other.Table == dropped.Table,
+                _ => false,
+            }
+        ) == 1;
 
     private static AddColumnOperation? FindNewColumn(
-        AddForeignKeyOperation key, IReadOnlyList<MigrationOperation> operations) =>
-        operations.OfType<AddColumnOperation>().FirstOrDefault(column =>
-            column.Table == key.Table && key.Columns is [var only] && column.Name == only
-            && column is { DefaultValueSql: null, ComputedColumnSql: null }
-            && (column.IsNullable || column.DefaultValue is not null));
+        AddForeignKeyOperation key,
+        IReadOnlyList<MigrationOperation> operations
+    ) =>
+        operations
+            .OfType<AddColumnOperation>()
+            .FirstOrDefault(column =>
+                column.Table == key.Table
+                && key.Columns is [var only]
+                && column.Name == only
+                && column is { DefaultValueSql: null, ComputedColumnSql: null }
+                && (column.IsNullable || column.DefaultValue is not null)
+            );
 
     private static bool HasSameAnnotations(IAnnotatable one, IAnnotatable other) =>
-        one.GetAnnotations().Select(static each => (each.Name, each.Value)).ToHashSet()
+        one.GetAnnotations()
+            .Select(static each => (each.Name, each.Value))
+            .ToHashSet()
             .SetEquals(other.GetAnnotations().Select(static each => (each.Name, each.Value)));
 
     private bool ChangesNullabilityAlone(AlterColumnOperation altered)
@@ -114,10 +127,12 @@ internal sealed class TableAlteration(MigrationsSqlGeneratorDependencies depende
             && !column.TryGetDefaultValue(out _)
             && table.PrimaryKey?.Columns.Contains(column) != true
             && altered.IsNullable != old.IsNullable
-            && altered.ColumnType is { } type && type == old.ColumnType
+            && altered.ColumnType is { } type
+            && type == old.ColumnType
             && altered.DefaultValueSql is null
             && old is { DefaultValue: null, DefaultValueSql: null, ComputedColumnSql: null }
-            && altered.Comment == old.Comment && altered.Collation == old.Collation
+            && altered.Comment == old.Comment
+            && altered.Collation == old.Collation
             && HasSameAnnotations(altered, old);
     }
 
@@ -127,11 +142,12 @@ internal sealed class TableAlteration(MigrationsSqlGeneratorDependencies depende
         if (!altered.IsNullable && altered.DefaultValue is { } value)
         {
             IRelationalTypeMappingSource types = dependencies.TypeMappingSource;
-            RelationalTypeMapping mapping =
-                types.FindMapping(value.GetType(), altered.ColumnType) ?? types.GetMappingForValue(value);
+            RelationalTypeMapping mapping = types.FindMapping(value.GetType(), altered.ColumnType)
+                ?? types.GetMappingForValue(value);
             yield return new SqlOperation
             {
-                Sql = $"UPDATE {Delimit(altered.Table)} SET {column} = {mapping.GenerateSqlLiteral(value)} "
+                Sql =
+                    $"UPDATE {Delimit(altered.Table)} SET {column} = {mapping.GenerateSqlLiteral(value)} "
                     + $"WHERE {column} IS NULL;",
             };
         }

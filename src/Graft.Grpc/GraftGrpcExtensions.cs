@@ -22,7 +22,9 @@ public static class GraftGrpcExtensions
     /// <param name="configure">Configures which groups callers may access.</param>
     /// <returns>The same service collection.</returns>
     public static IServiceCollection AddGraftGrpc(
-        this IServiceCollection services, Action<GraftGrpcOptions>? configure = null)
+        this IServiceCollection services,
+        Action<GraftGrpcOptions>? configure = null
+    )
     {
         ArgumentNullException.ThrowIfNull(services);
         services.AddOptions<GraftGrpcOptions>().Configure(options => configure?.Invoke(options));
@@ -31,14 +33,14 @@ public static class GraftGrpcExtensions
         services.TryAddSingleton<GroupService>();
         services.TryAddSingleton<MembersService>();
         services.TryAddSingleton<HealthService>();
-        services.AddGrpc()
+        services
+            .AddGrpc()
             .AddServiceOptions<GroupService>(static options =>
             {
                 options.MaxReceiveMessageSize = MessageBytesMax;
                 options.Interceptors.Add<GraftFailureInterceptor>();
             })
-            .AddServiceOptions<MembersService>(static options =>
-                options.Interceptors.Add<GraftFailureInterceptor>());
+            .AddServiceOptions<MembersService>(static options => options.Interceptors.Add<GraftFailureInterceptor>());
         services.AddGrpcReflection();
         return services;
     }
@@ -94,12 +96,15 @@ public static class GraftGrpcExtensions
     /// <param name="configure">Configures the client. Must set at least the node addresses.</param>
     /// <returns>The same service collection.</returns>
     public static IServiceCollection AddGraftGrpcClient(
-        this IServiceCollection services, Action<GraftGrpcClientOptions> configure)
+        this IServiceCollection services,
+        Action<GraftGrpcClientOptions> configure
+    )
     {
         ArgumentNullException.ThrowIfNull(services);
         services.AddOptions<GraftGrpcClientOptions>().Configure(configure);
-        services.TryAddSingleton(static provider =>
-            new GraftGrpcClient(provider.GetRequiredService<IOptions<GraftGrpcClientOptions>>().Value));
+        services.TryAddSingleton(static provider => new GraftGrpcClient(
+            provider.GetRequiredService<IOptions<GraftGrpcClientOptions>>().Value
+        ));
         return services;
     }
 
@@ -109,7 +114,8 @@ public static class GraftGrpcExtensions
         if (endpoints.ServiceProvider.GetService<NodeAccess>() is null)
         {
             throw new InvalidOperationException(
-                "What serves gRPC isn't there yet. Call builder.Services.AddGraftGrpc() first.");
+                "What serves gRPC isn't there yet. Call builder.Services.AddGraftGrpc() first."
+            );
         }
     }
 

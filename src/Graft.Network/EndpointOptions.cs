@@ -170,24 +170,45 @@ public sealed record EndpointOptions
     internal void ThrowIfInvalid()
     {
         Check(Incarnation != Incarnation.Unknown, nameof(Incarnation), "a running node has one");
-        Check(ConnectTimeout > TimeSpan.Zero && HelloTimeout > TimeSpan.Zero, nameof(HelloTimeout), "timeouts are above zero");
+        Check(
+            ConnectTimeout > TimeSpan.Zero && HelloTimeout > TimeSpan.Zero,
+            nameof(HelloTimeout),
+            "timeouts are above zero"
+        );
         Check(PingInterval > TimeSpan.Zero, nameof(PingInterval), "above zero");
-        Check(SilenceMax >= PingInterval * 2, nameof(SilenceMax), "at least two ping intervals, or a ping that is late looks like a death");
-        Check(BackOffMin > TimeSpan.Zero && BackOffMax >= BackOffMin, nameof(BackOffMin), "above zero and at most BackOffMax");
-        Check(ClientConnectionsMax > 0 && NodeConnectionsMax > 0 && UnheardConnectionsMax > 0, nameof(ClientConnectionsMax), "above zero");
+        Check(
+            SilenceMax >= PingInterval * 2,
+            nameof(SilenceMax),
+            "at least two ping intervals, or a ping that is late looks like a death"
+        );
+        Check(
+            BackOffMin > TimeSpan.Zero && BackOffMax >= BackOffMin,
+            nameof(BackOffMin),
+            "above zero and at most BackOffMax"
+        );
+        Check(
+            ClientConnectionsMax > 0 && NodeConnectionsMax > 0 && UnheardConnectionsMax > 0,
+            nameof(ClientConnectionsMax),
+            "above zero"
+        );
         Check(UnfinishedBytesMax > 0, nameof(UnfinishedBytesMax), "above zero");
         Check(QueuedBytesMax >= 4096, nameof(QueuedBytesMax), "at least 4,096");
         Check(ReceivedBytesMax > 0, nameof(ReceivedBytesMax), "above zero");
         Check(CallsPerConnectionMax > 0 && CallBytesPerConnectionMax > 0, nameof(CallsPerConnectionMax), "above zero");
         Check(CallsMax > 0 && CallBytesMax > 0, nameof(CallsMax), "above zero");
         Check(SnapshotsMax > 0 && SnapshotBytesPerSecond > 0, nameof(SnapshotsMax), "above zero");
-        Check(SnapshotChunkBytes is > 0 and <= WireLimits.ChunkBytesMax, nameof(SnapshotChunkBytes), $"1 to {WireLimits.ChunkBytesMax}");
+        Check(
+            SnapshotChunkBytes is > 0 and <= WireLimits.ChunkBytesMax,
+            nameof(SnapshotChunkBytes),
+            $"1 to {WireLimits.ChunkBytesMax}"
+        );
         Check(SnapshotPatience > TimeSpan.Zero, nameof(SnapshotPatience), "above zero");
         TimeSpan chunkTime = TimeSpan.FromSeconds((double)SnapshotChunkBytes / SnapshotBytesPerSecond);
         Check(
             chunkTime * SnapshotsMax <= SnapshotPatience / 2,
             nameof(SnapshotBytesPerSecond),
-            "a chunk of each snapshot has to pass in half of SnapshotPatience, or our own limit looks like a stall");
+            "a chunk of each snapshot has to pass in half of SnapshotPatience, or our own limit looks like a stall"
+        );
     }
 
     private static void Check(bool holds, string name, string rule)

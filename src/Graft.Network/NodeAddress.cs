@@ -26,7 +26,9 @@ public readonly record struct NodeAddress(string Host, int Port)
     /// and underscores.
     /// </summary>
     /// <param name="name">The name to check.</param>
-    public static bool IsName(string? name) => name is { Length: > 0 and <= NameMax } && name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_');
+    public static bool IsName(string? name) =>
+        name is { Length: > 0 and <= NameMax }
+        && name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_');
 
     /// <summary>Splits a node's announced address, which is either <c>name@host:port</c> or an address alone.</summary>
     /// <param name="text">The announced string.</param>
@@ -76,13 +78,17 @@ public readonly record struct NodeAddress(string Host, int Port)
         {
             error = $"'{text}' has no port; expected host:port, for example {text}:7000.";
         }
-        else if (!int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port) || port > 65_535)
+        else if (
+            !int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port)
+            || port > 65_535
+        )
         {
             error = $"'{text[(colon + 1)..]}' in '{text}' is no port; expected a number from 0 to 65535.";
         }
         else if (!TryReadHost(text[..colon], out string host))
         {
-            error = $"'{text[..colon]}' in '{text}' is neither a name nor an IP address; an IPv6 address needs brackets, as in [::1]:7000.";
+            error =
+                $"'{text[..colon]}' in '{text}' is neither a name nor an IP address; an IPv6 address needs brackets, as in [::1]:7000.";
         }
         else
         {
@@ -95,14 +101,20 @@ public readonly record struct NodeAddress(string Host, int Port)
     /// <summary>
     /// Whether this is a loopback address: <c>localhost</c>, 127.0.0.0/8 or ::1. Other names are not resolved.
     /// </summary>
-    public bool IsLoopback => string.Equals(Host, "localhost", StringComparison.OrdinalIgnoreCase)
+    public bool IsLoopback =>
+        string.Equals(Host, "localhost", StringComparison.OrdinalIgnoreCase)
         || (IPAddress.TryParse(Host, out IPAddress? address) && IPAddress.IsLoopback(address));
 
     /// <summary>Whether this is a wildcard address, 0.0.0.0 or [::], which can be listened on but not dialed.</summary>
-    public bool IsAny => IPAddress.TryParse(Host, out IPAddress? address) && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
+    public bool IsAny =>
+        IPAddress.TryParse(Host, out IPAddress? address)
+        && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
 
     public override string ToString() =>
-        string.Create(CultureInfo.InvariantCulture, $"{(Host?.Contains(':', StringComparison.Ordinal) == true ? $"[{Host}]" : Host)}:{Port}");
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{(Host?.Contains(':', StringComparison.Ordinal) == true ? $"[{Host}]" : Host)}:{Port}"
+        );
 
     private static bool TryReadHost(string text, out string host)
     {

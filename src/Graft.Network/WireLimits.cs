@@ -42,17 +42,23 @@ public static class WireLimits
     internal const int FetchBytesMax = 64;
 
     /// <summary>Returns the maximum body length for a frame type, or -1 if the type is unknown.</summary>
-    internal static int BodyBytesMax(FrameType type) => type switch
-    {
-        FrameType.Hello or FrameType.Welcome or FrameType.Refused or FrameType.Challenge or FrameType.Proof or FrameType.FetchRefused => HelloBytesMax,
-        FrameType.Ping or FrameType.Durable or FrameType.Cancel or FrameType.SnapshotEnd => 0,
-        FrameType.Pong => PongBody.Size,
-        FrameType.Batch => BatchBytesMax,
-        FrameType.Request => CallCodec.RequestHeadBytes + CallBodyBytesMax,
-        FrameType.Response => CallCodec.ResponseHeadBytes + CallBodyBytesMax,
-        FrameType.Item => ItemBytesMax,
-        FrameType.Fetch or FrameType.SnapshotHeader => FetchBytesMax,
-        FrameType.Chunk => SnapshotCodec.ChunkHeadBytes + ChunkBytesMax,
-        _ => -1,
-    };
+    internal static int BodyBytesMax(FrameType type) =>
+        type switch
+        {
+            FrameType.Hello
+            or FrameType.Welcome
+            or FrameType.Refused
+            or FrameType.Challenge
+            or FrameType.Proof
+            or FrameType.FetchRefused => HelloBytesMax,
+            FrameType.Ping or FrameType.Durable or FrameType.Cancel or FrameType.SnapshotEnd => 0,
+            FrameType.Pong => PongBody.Size,
+            FrameType.Batch => BatchBytesMax,
+            FrameType.Request => CallCodec.RequestHeadBytes + CallBodyBytesMax,
+            FrameType.Response => CallCodec.ResponseHeadBytes + CallBodyBytesMax,
+            FrameType.Item => ItemBytesMax,
+            FrameType.Fetch or FrameType.SnapshotHeader => FetchBytesMax,
+            FrameType.Chunk => SnapshotCodec.ChunkHeadBytes + ChunkBytesMax,
+            _ => -1,
+        };
 }

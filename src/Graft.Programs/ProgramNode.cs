@@ -38,8 +38,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         (_options, _logger) = (options, logger);
         _files = new ProgramFiles(options.Databases, options.Home, MachineBoot.Read(), what => Log.Warns(logger, what));
         _backup = new ProgramBackup(options);
-        _machine = new PageStateMachine(
-            new PageOptions { Directory = PagesIn(options.Home) }, TimeProvider.System);
+        _machine = new PageStateMachine(new PageOptions { Directory = PagesIn(options.Home) }, TimeProvider.System);
     }
 
     internal GraftServer Server => _server ?? throw new InvalidOperationException("The server hasn't started.");
@@ -60,7 +59,10 @@ internal sealed class ProgramNode : IAsyncDisposable
     /// <param name="cancellation">Cancels the start.</param>
     /// <inheritdoc cref="GraftServer.StartAsync(ServerOptions, CancellationToken)" path="/exception"/>
     internal static async Task<ProgramNode> StartAsync(
-        ServerOptions server, ProgramOptions options, CancellationToken cancellation)
+        ServerOptions server,
+        ProgramOptions options,
+        CancellationToken cancellation
+    )
     {
         // A killed node leaves a supervisor that may still be terminating its processes. This node may vote for another
         // leader immediately, so that run must be gone first.
@@ -129,8 +131,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         _server = await GraftServer.StartAsync(server, parts, cancellation);
         foreach ((ListenRule rule, ForwardMode mode) in _options.Doors)
         {
-            _doors.Add(await AppProxy.OpenAsync(
-                rule, mode, _options.Proxies, _place!, _logger, cancellation));
+            _doors.Add(await AppProxy.OpenAsync(rule, mode, _options.Proxies, _place!, _logger, cancellation));
         }
 
         _running = RunAsync();
@@ -160,8 +161,8 @@ internal sealed class ProgramNode : IAsyncDisposable
         {
             _files.FindChanged(_stop.Token);
         }
-        catch (Exception failure) when (
-            failure is IOException or UnauthorizedAccessException or OperationCanceledException)
+        catch (Exception failure)
+            when (failure is IOException or UnauthorizedAccessException or OperationCanceledException)
         {
             // This is only an early warning. The files are checked again before they are replaced.
         }
@@ -201,8 +202,8 @@ internal sealed class ProgramNode : IAsyncDisposable
 
     private Task<bool> BackUpAsync(string? name, bool isLocal, Stream target, CancellationToken cancellation) =>
         _pages is { } pages
-        ? _backup.WriteAsync(pages, name, isLocal, target, cancellation)
-        : throw new RequestRefusedException("the cluster is being started; try again");
+            ? _backup.WriteAsync(pages, name, isLocal, target, cancellation)
+            : throw new RequestRefusedException("the cluster is being started; try again");
 
     private async Task<GraftGroup?> CreateAsync()
     {
@@ -252,7 +253,8 @@ internal sealed class ProgramNode : IAsyncDisposable
     }
 
     // Only the page group's leader reports this. Otherwise it would be shown once per node.
-    private string MissingPages => _pages is { } pages && pages.Leader == Server.Node.Id
-        ? PageMembers.DescribeMissing(Server.Node.Group().Members, pages.Members)
-        : "";
+    private string MissingPages =>
+        _pages is { } pages && pages.Leader == Server.Node.Id
+            ? PageMembers.DescribeMissing(Server.Node.Group().Members, pages.Members)
+            : "";
 }

@@ -14,12 +14,15 @@ internal sealed class LocalTransaction(SqliteDatabase database, OpenTransaction 
     public SqlFailure? WhyBroken => open.WhyBroken;
 
     public async ValueTask<SqlAnswer> ExecuteAsync(
-        SqlRequest request, int answerBytesMax, CancellationToken cancellation) =>
-        SqlAnswerCodec.Decode(await open.CallAsync(request, answerBytesMax, cancellation));
+        SqlRequest request,
+        int answerBytesMax,
+        CancellationToken cancellation
+    ) => SqlAnswerCodec.Decode(await open.CallAsync(request, answerBytesMax, cancellation));
 
     public async ValueTask<IAsyncEnumerable<SqlAnswer>> StreamAsync(
-        SqlRequest request, CancellationToken cancellation) =>
-        (await open.StreamAsync(request, cancellation)).ReadAsync();
+        SqlRequest request,
+        CancellationToken cancellation
+    ) => (await open.StreamAsync(request, cancellation)).ReadAsync();
 
     public async ValueTask<LogIndex?> CommitAsync(WriteOptions options, CancellationToken cancellation)
     {
@@ -33,7 +36,11 @@ internal sealed class LocalTransaction(SqliteDatabase database, OpenTransaction 
         try
         {
             (SqlAnswer answer, LogIndex index) = await database.CommitAsync(
-                command, open.Options, options, cancellation);
+                command,
+                open.Options,
+                options,
+                cancellation
+            );
             failure = answer.FirstFailure;
             isCommitted = failure is null;
             return isCommitted ? index : throw TransactionRefusedException.Of(failure!);

@@ -10,16 +10,16 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal static partial class Planted
 {
-    internal const bool ChanceGoesOn = Id == nameof(ChanceGoesOn);                                 // D2
-    internal const bool LastRowidOutlivesEntry = Id == nameof(LastRowidOutlivesEntry);             // D5
-    internal const bool StatisticsOutliveRollback = Id == nameof(StatisticsOutliveRollback);       // D6
-    internal const bool AppliedCommittedApart = Id == nameof(AppliedCommittedApart);               // J1
-    internal const bool CommitTakenForDurable = Id == nameof(CommitTakenForDurable);               // J2
-    internal const bool OpenedTakenForDurable = Id == nameof(OpenedTakenForDurable);               // J2
-    internal const bool DiskErrorTakenForResult = Id == nameof(DiskErrorTakenForResult);           // section 8
-    internal const bool AnswerUnseen = Id == nameof(AnswerUnseen);                                 // A7
-    internal const bool IdsTakenUnseen = Id == nameof(IdsTakenUnseen);                             // A10
-    internal const bool ForkSeesLaterCommits = Id == nameof(ForkSeesLaterCommits);                 // section 16
-    internal const bool DirtyForkReused = Id == nameof(DirtyForkReused);                           // section 16
-    internal const bool ImageSeesLaterCommits = Id == nameof(ImageSeesLaterCommits);               // section 10
+    internal const bool ChanceGoesOn = Id == nameof(ChanceGoesOn); // D2
+    internal const bool LastRowidOutlivesEntry = Id == nameof(LastRowidOutlivesEntry); // D5
+    internal const bool StatisticsOutliveRollback = Id == nameof(StatisticsOutliveRollback); // D6
+    internal const bool AppliedCommittedApart = Id == nameof(AppliedCommittedApart); // J1
+    internal const bool CommitTakenForDurable = Id == nameof(CommitTakenForDurable); // J2
+    internal const bool OpenedTakenForDurable = Id == nameof(OpenedTakenForDurable); // J2
+    internal const bool DiskErrorTakenForResult = Id == nameof(DiskErrorTakenForResult); // section 8
+    internal const bool AnswerUnseen = Id == nameof(AnswerUnseen); // A7
+    internal const bool IdsTakenUnseen = Id == nameof(IdsTakenUnseen); // A10
+    internal const bool ForkSeesLaterCommits = Id == nameof(ForkSeesLaterCommits); // section 16
+    internal const bool DirtyForkReused = Id == nameof(DirtyForkReused); // section 16
+    internal const bool ImageSeesLaterCommits = Id == nameof(ImageSeesLaterCommits); // section 10
 }

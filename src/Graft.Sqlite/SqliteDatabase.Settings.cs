@@ -55,13 +55,17 @@ public sealed partial class SqliteDatabase
     /// <exception cref="UnknownOutcomeException">The change may have taken effect. Repeating it is safe.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public async ValueTask SetTimeZoneAsync(
-        SqlTimeZone zone, WriteOptions options = default, CancellationToken cancellation = default)
+        SqlTimeZone zone,
+        WriteOptions options = default,
+        CancellationToken cancellation = default
+    )
     {
         await AgreeBeforeAsync(options.Timeout, cancellation);
         if (Machine.TimeZone is null)
         {
             throw new InvalidOperationException(
-                "The time zone can't be set yet: a member runs a release that lacks it. Update all members first.");
+                "The time zone can't be set yet: a member runs a release that lacks it. Update all members first."
+            );
         }
 
         await Group.WriteOwnedAsync(SqlWire.Encode(zone), options, cancellation);
@@ -83,14 +87,20 @@ public sealed partial class SqliteDatabase
     /// <exception cref="UnknownOutcomeException">It may be set; setting it again is harmless.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     public async ValueTask<LogIndex> SetDropTableCascadeAsync(
-        bool isOn, WriteOptions options = default, CancellationToken cancellation = default)
+        bool isOn,
+        WriteOptions options = default,
+        CancellationToken cancellation = default
+    )
     {
         await AgreeBeforeAsync(options.Timeout, cancellation);
         if (Machine.DropTableCascade is not null)
         {
             // A node that is still catching up may assume newer rules than the cluster has, so check the answer too.
             WriteResult written = await Group.WriteOwnedAsync(
-                SqlWire.EncodeDropTableCascade(isOn), options, cancellation);
+                SqlWire.EncodeDropTableCascade(isOn),
+                options,
+                cancellation
+            );
             if (SqlWire.DecodeAnswer(written.Answer).Refusal is null)
             {
                 return written.Index;
@@ -98,7 +108,8 @@ public sealed partial class SqliteDatabase
         }
 
         throw new InvalidOperationException(
-            "drop-table-cascade can't be set until all members run Graft 0.3.0 or later. Finish the upgrade first.");
+            "drop-table-cascade can't be set until all members run Graft 0.3.0 or later. Finish the upgrade first."
+        );
     }
 
     /// <summary>
@@ -140,8 +151,10 @@ public sealed partial class SqliteDatabase
         byte[] said = [];
         for (int pauses = 0; !cancellation.IsCancellationRequested; pauses++)
         {
-            if (Machine.NextProposal(Group.Members, Group.HasLeaderRole) is { } word
-                && (pauses >= PausesUntilRepeated || !word.AsSpan().SequenceEqual(said)))
+            if (
+                Machine.NextProposal(Group.Members, Group.HasLeaderRole) is { } word
+                && (pauses >= PausesUntilRepeated || !word.AsSpan().SequenceEqual(said))
+            )
             {
                 try
                 {
@@ -194,7 +207,6 @@ public sealed partial class SqliteDatabase
 #pragma warning disable CA1031 // On any failure the log is unchanged until the next regular snapshot.
         catch (Exception)
 #pragma warning restore CA1031
-        {
-        }
+        { }
     }
 }

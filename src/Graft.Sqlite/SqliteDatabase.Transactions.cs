@@ -22,8 +22,10 @@ public sealed partial class SqliteDatabase
     /// <param name="cancellation">Cancels the wait. The request may still take effect.</param>
     /// <inheritdoc cref="ExecuteAsync" path="/exception"/>
     public ValueTask<SqlWritten> ExecuteOnceAsync(
-        SqlRequest request, TimeSpan timeout = default, CancellationToken cancellation = default) =>
-        _numbered.SendAsync(options => ExecuteAsync(request, options, cancellation), timeout, cancellation);
+        SqlRequest request,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    ) => _numbered.SendAsync(options => ExecuteAsync(request, options, cancellation), timeout, cancellation);
 
     /// <summary>
     /// Begins an interactive transaction on this node. It stays open until it is committed or rolled back.
@@ -39,14 +41,22 @@ public sealed partial class SqliteDatabase
     /// <exception cref="ReadFailedException">This node's state did not catch up in time.</exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async ValueTask<SqlTransaction> BeginAsync(
-        SqlTransactionOptions? options = null, TimeSpan timeout = default, CancellationToken cancellation = default)
+        SqlTransactionOptions? options = null,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         options ??= new SqlTransactionOptions();
         await AgreeBeforeAsync(timeout, cancellation);
         OpenTransaction? open = null;
         RejectedException? refused = null;
         QueryResult fresh = await Group.AskAsync(
-            AskAsync, BeginTimeout, ReadConsistency.Linearizable, timeout, cancellation);
+            AskAsync,
+            BeginTimeout,
+            ReadConsistency.Linearizable,
+            timeout,
+            cancellation
+        );
         if (refused is not null)
         {
             throw refused;
@@ -101,7 +111,8 @@ public sealed partial class SqliteDatabase
         Func<SqlTransaction, ValueTask<T>> work,
         SqlTransactionOptions? options = null,
         int attemptsMax = DefaultAttemptsMax,
-        CancellationToken cancellation = default)
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(work);
         for (int attempts = 1; ; attempts++)
@@ -133,14 +144,20 @@ public sealed partial class SqliteDatabase
     /// </param>
     /// <param name="cancellation">Ends the wait.</param>
     internal async ValueTask<SqlWritten> CommitAsync(
-        byte[] command, SqlTransactionOptions transaction, WriteOptions options, CancellationToken cancellation)
+        byte[] command,
+        SqlTransactionOptions transaction,
+        WriteOptions options,
+        CancellationToken cancellation
+    )
     {
-        WriteResult result = options.Session != 0
-            ? await WriteAsync(command, transaction.Sender, options, cancellation)
-            : await _numbered.SendAsync(
-                numbered => WriteAsync(command, transaction.Sender, numbered, cancellation),
-                options.Timeout,
-                cancellation);
+        WriteResult result =
+            options.Session != 0
+                ? await WriteAsync(command, transaction.Sender, options, cancellation)
+                : await _numbered.SendAsync(
+                    numbered => WriteAsync(command, transaction.Sender, numbered, cancellation),
+                    options.Timeout,
+                    cancellation
+                );
         return ResultOf(result, transaction.User);
     }
 
@@ -152,6 +169,7 @@ public sealed partial class SqliteDatabase
             ? new SqlWritten(SqlWire.DecodeAnswer(own), result.Index)
             : throw new RejectedException(
                 RejectReason.Unauthorized,
-                "That number of the session was somebody else's; what was answered to it isn't told.");
+                "That number of the session was somebody else's; what was answered to it isn't told."
+            );
     }
 }

@@ -55,7 +55,11 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     /// <exception cref="OperationCanceledException">
     /// The wait was canceled, and the request's outcome is unknown.
     /// </exception>
-    public async ValueTask<SqlWritten> ExecuteAsync(SqlRequest request, WriteOptions options = default, CancellationToken cancellation = default)
+    public async ValueTask<SqlWritten> ExecuteAsync(
+        SqlRequest request,
+        WriteOptions options = default,
+        CancellationToken cancellation = default
+    )
     {
         await AgreeBeforeAsync(options.Timeout, cancellation);
         if (request.ExpectsRowCounts && !Machine.ExpectsRowCounts)
@@ -63,7 +67,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
             // In the log this would be rejected as a malformed command, with no useful explanation.
             throw new RejectedException(
                 RejectReason.Malformed,
-                "statements can expect a number of rows once all nodes run a release that knows it; update them first");
+                "statements can expect a number of rows once all nodes run a release that knows it; update them first"
+            );
         }
 
         byte[] command = SqlWire.Encode(request);
@@ -107,8 +112,11 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     /// The upload was canceled. Nothing is replaced unless the final command had already been sent.
     /// </exception>
     public ValueTask<SqlWritten> LoadAsync(
-        Stream source, TimeSpan lifetime, IProgress<long>? progress = null, CancellationToken cancellation = default) =>
-        LoadForAsync(sender: null, source, lifetime, progress, cancellation);
+        Stream source,
+        TimeSpan lifetime,
+        IProgress<long>? progress = null,
+        CancellationToken cancellation = default
+    ) => LoadForAsync(sender: null, source, lifetime, progress, cancellation);
 
     /// <summary>Runs <see cref="LoadAsync"/> for a client, who is authorized at each entry of the load.</summary>
     internal async ValueTask<SqlWritten> LoadForAsync(
@@ -116,7 +124,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         Stream source,
         TimeSpan lifetime,
         IProgress<long>? progress,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         ThrowIfUnreadable(source);
         (Stream? converted, string? refusal) = await Machine.ConvertAsync(source, cancellation);
@@ -131,8 +140,15 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         var last = new WriteOptions { Timeout = EndTimeout + TimeSpan.FromSeconds(sent.Length / EndBytesPerSecond) };
         Scaled? scaled = progress is null ? null : new Scaled(progress, source.Length, sent.Length);
         return await SendAsync(
-            sender, sent, lifetime, static hash => Upload.EncodeEnd(hash), last, scaled, cancellation,
-            UntilPreparedAsync);
+            sender,
+            sent,
+            lifetime,
+            static hash => Upload.EncodeEnd(hash),
+            last,
+            scaled,
+            cancellation,
+            UntilPreparedAsync
+        );
     }
 
     /// <summary>
@@ -160,8 +176,13 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     /// The upload was canceled. The script does not run unless the final command had already been sent.
     /// </exception>
     public ValueTask<SqlWritten> RunAsync(
-        Stream sql, long stepBudget, TimeSpan lifetime, WriteOptions options = default, IProgress<long>? progress = null, CancellationToken cancellation = default) =>
-        RunForAsync(sender: null, sql, stepBudget, lifetime, options, progress, cancellation);
+        Stream sql,
+        long stepBudget,
+        TimeSpan lifetime,
+        WriteOptions options = default,
+        IProgress<long>? progress = null,
+        CancellationToken cancellation = default
+    ) => RunForAsync(sender: null, sql, stepBudget, lifetime, options, progress, cancellation);
 
     /// <summary>Runs <see cref="RunAsync"/> for a client, who is authorized at each entry of the upload.</summary>
     internal ValueTask<SqlWritten> RunForAsync(
@@ -171,11 +192,23 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         TimeSpan lifetime,
         WriteOptions options,
         IProgress<long>? progress,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(stepBudget, SqlFormat.StepsPerUnit);
-        WriteOptions last = options with { Timeout = EndTimeout + TimeSpan.FromSeconds(stepBudget / RunStepsPerSecond) };
-        return SendAsync(sender, sql, lifetime, hash => Upload.EncodeRun(hash, stepBudget), last, progress, cancellation);
+        WriteOptions last = options with
+        {
+            Timeout = EndTimeout + TimeSpan.FromSeconds(stepBudget / RunStepsPerSecond),
+        };
+        return SendAsync(
+            sender,
+            sql,
+            lifetime,
+            hash => Upload.EncodeRun(hash, stepBudget),
+            last,
+            progress,
+            cancellation
+        );
     }
 
     /// <summary>Runs read-only statements on this node, once its state satisfies the requested consistency.</summary>
@@ -195,7 +228,11 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     /// </exception>
     /// <exception cref="OperationCanceledException">The query was canceled.</exception>
     public ValueTask<SqlRead> QueryAsync(
-        SqlQuery query, ReadConsistency consistency = default, TimeSpan timeout = default, CancellationToken cancellation = default)
+        SqlQuery query,
+        ReadConsistency consistency = default,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(query);
         return QueryWithinAsync(query, () => query.AnswerBytesMax, consistency, timeout, cancellation);
@@ -219,13 +256,13 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         Func<int> answerBytesMax,
         ReadConsistency consistency = default,
         TimeSpan timeout = default,
-        CancellationToken cancellation = default)
+        CancellationToken cancellation = default
+    )
     {
         ReaderQuery asked = SqlQueryCodec.ForReader(query);
         TimeSpan longest = query.TimeMax < SqlQuery.TimeCeiling ? query.TimeMax : SqlQuery.TimeCeiling;
         SqlAnswer? answer = null;
-        QueryResult fresh = await Group.AskAsync(
-            AskAsync, longest + ReaderTimeout, consistency, timeout, cancellation);
+        QueryResult fresh = await Group.AskAsync(AskAsync, longest + ReaderTimeout, consistency, timeout, cancellation);
         return new SqlRead(answer!, fresh.Applied);
 
         async ValueTask AskAsync(CancellationToken given)
@@ -251,7 +288,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         string? user = null,
         (string User, string Address)? asker = null,
         TimeSpan timeout = default,
-        CancellationToken cancellation = default)
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(statement);
         byte[] sql = Encoding.UTF8.GetBytes(statement.Sql);
@@ -262,7 +300,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
             ReaderTimeout,
             ReadConsistency.Linearizable,
             timeout,
-            cancellation);
+            cancellation
+        );
         return description!;
     }
 
@@ -282,14 +321,22 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     /// </exception>
     /// <exception cref="OperationCanceledException">The query was canceled.</exception>
     public async ValueTask<SqlStream> StreamAsync(
-        SqlQuery query, ReadConsistency consistency = default, TimeSpan timeout = default, CancellationToken cancellation = default)
+        SqlQuery query,
+        ReadConsistency consistency = default,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         QueryResult fresh = await Group.WaitAsync(consistency, timeout, cancellation);
         return new SqlStream(Machine.StreamAsync(query, cancellation), fresh.Applied);
     }
 
     private async ValueTask<WriteResult> WriteAsync(
-        byte[] command, CommandSender? sender, WriteOptions options, CancellationToken cancellation)
+        byte[] command,
+        CommandSender? sender,
+        WriteOptions options,
+        CancellationToken cancellation
+    )
     {
         try
         {
@@ -298,10 +345,9 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         catch (RejectedException large) when (large.Reason == RejectReason.TooLarge && Machine.TakesParts)
         {
             Machine.ThrowIfTooCostly(command);
-            return await SqlParts.SendAsync(
-                command,
-                (part, isLast) =>
-                    Group.WriteOwnedAsync(Machine.WithSender(part, sender), isLast ? options : default, cancellation));
+            return await SqlParts.SendAsync(command, (part, isLast) =>
+                Group.WriteOwnedAsync(Machine.WithSender(part, sender), isLast ? options : default, cancellation)
+            );
         }
     }
 
@@ -313,7 +359,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         WriteOptions last,
         IProgress<long>? progress,
         CancellationToken cancellation,
-        Func<CancellationToken, ValueTask>? beforeEnd = null)
+        Func<CancellationToken, ValueTask>? beforeEnd = null
+    )
     {
         ThrowIfUnreadable(source);
         await AgreeBeforeAsync(default, cancellation);
@@ -324,7 +371,10 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         byte[] piece = new byte[Upload.PieceBytes];
         long offset = 0;
         int count;
-        while (sent.Answer.Refusal is null && (count = await source.ReadAtLeastAsync(piece, piece.Length, throwOnEndOfStream: false, cancellation)) > 0)
+        while (
+            sent.Answer.Refusal is null
+            && (count = await source.ReadAtLeastAsync(piece, piece.Length, throwOnEndOfStream: false, cancellation)) > 0
+        )
         {
             sent = await SendPieceAsync(Upload.EncodePiece(hash, offset, piece.AsSpan(0, count)), sender, cancellation);
             offset += count;
@@ -368,7 +418,10 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         ArgumentNullException.ThrowIfNull(source);
         if (!source.CanSeek || source.Length == 0)
         {
-            throw new ArgumentException("A stream was expected that can be read twice and has something in it.", nameof(source));
+            throw new ArgumentException(
+                "A stream was expected that can be read twice and has something in it.",
+                nameof(source)
+            );
         }
     }
 
@@ -389,7 +442,10 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         }
         catch (UnknownOutcomeException unknown)
         {
-            throw new RejectedException(RejectReason.TimedOut, $"The cluster hasn't agreed yet on what it computes with: {unknown.Message} Try again.");
+            throw new RejectedException(
+                RejectReason.TimedOut,
+                $"The cluster hasn't agreed yet on what it computes with: {unknown.Message} Try again."
+            );
         }
         catch (ReadFailedException failed)
         {
@@ -400,7 +456,10 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     // A chunk alone changes nothing, and its outcome says nothing about the load. So report an unknown outcome as a
     // rejection.
     private async ValueTask<SqlWritten> SendPieceAsync(
-        byte[] command, CommandSender? sender, CancellationToken cancellation)
+        byte[] command,
+        CommandSender? sender,
+        CancellationToken cancellation
+    )
     {
         try
         {
@@ -408,12 +467,19 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         }
         catch (UnknownOutcomeException unknown)
         {
-            throw new RejectedException(RejectReason.TimedOut, $"A piece may not have arrived, so nothing has happened; load it again. {unknown.Message}");
+            throw new RejectedException(
+                RejectReason.TimedOut,
+                $"A piece may not have arrived, so nothing has happened; load it again. {unknown.Message}"
+            );
         }
     }
 
     private async ValueTask<SqlWritten> SendAsync(
-        byte[] command, CommandSender? sender, CancellationToken cancellation, WriteOptions options = default)
+        byte[] command,
+        CommandSender? sender,
+        CancellationToken cancellation,
+        WriteOptions options = default
+    )
     {
         WriteResult result = await Group.WriteOwnedAsync(Machine.WithSender(command, sender), options, cancellation);
         return new SqlWritten(SqlWire.DecodeAnswer(result.Answer), result.Index);

@@ -15,8 +15,11 @@ public sealed partial class SqliteStateMachine
     /// <summary>Adds the sender to a command if the rules in force support that. Thread-safe.</summary>
     /// <remarks>Rule sets never go back, so the rules at the command's log position support it too.</remarks>
     internal ReadOnlyMemory<byte> WithSender(ReadOnlyMemory<byte> command, CommandSender? sender) =>
-        sender is not null && _agreement.InForce is { } agreed && _agreement.Current is var engine
-        && engine.Rules.AuthorizesSenders && engine.Fingerprint.Value == agreed.Value
+        sender is not null
+        && _agreement.InForce is { } agreed
+        && _agreement.Current is var engine
+        && engine.Rules.AuthorizesSenders
+        && engine.Fingerprint.Value == agreed.Value
             ? sender.Wrap(command.Span)
             : command;
 }

@@ -21,15 +21,19 @@ public sealed partial class SqliteStateMachine
     /// <exception cref="OperationCanceledException">The backup was canceled.</exception>
     public async ValueTask BackupAsync(Stream target, bool vacuum = false, CancellationToken cancellation = default)
     {
-        await UseImageAsync(image => image.WriteAsync(
-            target,
-
-            // Overwrite the dropped tables: they hold other clients' results, which must not leak into a file that is
-            // passed on.
-            static copy => copy.Execute(
-                $"PRAGMA secure_delete=ON; {WriterSession.WithoutOwnTables} PRAGMA journal_mode=DELETE"),
-            cancellation,
-            vacuum));
+        await UseImageAsync(image =>
+            image.WriteAsync(
+                target,
+                // Overwrite the dropped tables: they hold other clients' results, which must not leak into a file that is
+                // passed on.
+                static copy =>
+                    copy.Execute(
+                        $"PRAGMA secure_delete=ON; {WriterSession.WithoutOwnTables} PRAGMA journal_mode=DELETE"
+                    ),
+                cancellation,
+                vacuum
+            )
+        );
     }
 
     /// <summary>
@@ -50,7 +54,10 @@ public sealed partial class SqliteStateMachine
     /// <exception cref="InvalidOperationException">The database is not open.</exception>
     /// <exception cref="OperationCanceledException">The dump was canceled.</exception>
     public async ValueTask DumpAsync(
-        Stream target, IReadOnlyCollection<string> tables, CancellationToken cancellation = default)
+        Stream target,
+        IReadOnlyCollection<string> tables,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(target);
         ArgumentNullException.ThrowIfNull(tables);
@@ -68,7 +75,8 @@ public sealed partial class SqliteStateMachine
                 throw new SqliteException(
                     ResultCode.Full,
                     "The disk is full: this node has no room for another copy of its database, which "
-                        + "a backup takes.");
+                        + "a backup takes."
+                );
             }
 
             using SqliteImage image = TakeImage();

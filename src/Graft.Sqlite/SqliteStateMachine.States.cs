@@ -29,8 +29,13 @@ public sealed partial class SqliteStateMachine
     public string? ExplainLibrary(Membership members)
     {
         ArgumentNullException.ThrowIfNull(members);
-        return _agreement.Explain(members) is { } why ? HasSpaceForUpgrade ? why : $"{why}. It needs as much free space on its disk as its database has, for a copy"
-            : _agreement.Engines.WhyNotKept is { } notKept ? $"couldn't keep a copy of its SQLite, without which it can't go on while nodes are updated to a release with another one: {notKept}" : null;
+        return _agreement.Explain(members) is { } why
+            ? HasSpaceForUpgrade
+                ? why
+                : $"{why}. It needs as much free space on its disk as its database has, for a copy"
+            : _agreement.Engines.WhyNotKept is { } notKept
+                ? $"couldn't keep a copy of its SQLite, without which it can't go on while nodes are updated to a release with another one: {notKept}"
+                : null;
     }
 
     /// <summary>Whether the cluster uses the engine that this node was started with.</summary>
@@ -57,25 +62,27 @@ public sealed partial class SqliteStateMachine
     /// Gets the time zone that SQL uses for local time. It is null until all members run a release that supports time
     /// zones. Thread-safe.
     /// </summary>
-    public SqlTimeZone? TimeZone => _agreement.Current.Rules.AgreesOnTimeZone
-        ? Volatile.Read(ref _open)?.Session.Connection.TimeZone
-        : null;
+    public SqlTimeZone? TimeZone =>
+        _agreement.Current.Rules.AgreesOnTimeZone ? Volatile.Read(ref _open)?.Session.Connection.TimeZone : null;
 
     /// <summary>
     /// Gets the cluster's time zone if this node was started with a different one; otherwise null. Thread-safe.
     /// </summary>
-    public SqlTimeZone? OtherTimeZone => TimeZone is not null
+    public SqlTimeZone? OtherTimeZone =>
+        TimeZone is not null
         && Volatile.Read(ref _open)?.Session.AgreedTimeZone is { } agreed
-        && _options.TimeZone is { } told && told.Name != agreed.Name ? agreed : null;
+        && _options.TimeZone is { } told
+        && told.Name != agreed.Name
+            ? agreed
+            : null;
 
     /// <summary>
     /// Whether <c>DROP TABLE</c> runs the foreign key actions of the rows that reference the table, as far as this node
     /// has applied its log. Null until all members run a release that has the setting; it cascades until then. Any
     /// thread.
     /// </summary>
-    internal bool? DropTableCascade => _agreement.Current.Rules.DropsWithoutCascade
-        ? Volatile.Read(ref _open)?.Session.DropTableCascade
-        : null;
+    internal bool? DropTableCascade =>
+        _agreement.Current.Rules.DropsWithoutCascade ? Volatile.Read(ref _open)?.Session.DropTableCascade : null;
 
     /// <summary>Whether this node was started with a time zone.</summary>
     internal bool HasConfiguredTimeZone => _options.TimeZone is not null;
@@ -85,15 +92,19 @@ public sealed partial class SqliteStateMachine
     /// has one or cannot have one yet.
     /// </summary>
     internal byte[]? TimeZoneProposal =>
-        _options.TimeZone is { } told && HasAgreed && TimeZone is not null
+        _options.TimeZone is { } told
+        && HasAgreed
+        && TimeZone is not null
         && Volatile.Read(ref _open) is { Session.AgreedTimeZone: null }
             ? SqlCommandCodec.Encode(told, isFirst: true)
             : null;
 
     // A node that ran out of space during the switch would halt, and all nodes reach that point at the same time.
-    private bool HasSpaceForUpgrade => _agreement.NeedsNoCopy || _space is not { } space || space.HasSpaceFor(DatabaseBytes);
+    private bool HasSpaceForUpgrade =>
+        _agreement.NeedsNoCopy || _space is not { } space || space.HasSpaceFor(DatabaseBytes);
 
-    private long DatabaseBytes => _state is { } state && new FileInfo(state.Path) is { Exists: true, Length: var bytes } ? bytes : 0;
+    private long DatabaseBytes =>
+        _state is { } state && new FileInfo(state.Path) is { Exists: true, Length: var bytes } ? bytes : 0;
 
     private StateFile State => _state ?? throw NotOpen;
 
@@ -103,7 +114,9 @@ public sealed partial class SqliteStateMachine
         _onDiskFull = _options.OnDiskFull;
         if (_options is { Disk: null, Inline: false } or { FreeBytes: not null })
         {
-            var space = _options.FreeBytes is { } free ? new DiskSpace(free, () => DatabaseBytes) : new DiskSpace(DiskSpace.FreeOn(directory), () => DatabaseBytes, DiskSpace.SizeOf(directory));
+            var space = _options.FreeBytes is { } free
+                ? new DiskSpace(free, () => DatabaseBytes)
+                : new DiskSpace(DiskSpace.FreeOn(directory), () => DatabaseBytes, DiskSpace.SizeOf(directory));
             Volatile.Write(ref _space, space);
             _onDiskFull = space.Await;
         }
@@ -216,7 +229,11 @@ public sealed partial class SqliteStateMachine
     private ConnectionFactory OpenFiles(Engine engine)
     {
         string directory = Path.GetDirectoryName(Files.Current)!;
-        var factory = new ConnectionFactory(engine, directory, _options.Disk is { } disk ? new DiskVfs(engine.Library, disk, _time) : null);
+        var factory = new ConnectionFactory(
+            engine,
+            directory,
+            _options.Disk is { } disk ? new DiskVfs(engine.Library, disk, _time) : null
+        );
         factory.Writer.OnDiskFull = _onDiskFull;
         factory.Writer.IsDiskFull = _space is { } space ? () => space.IsUsedUp : null;
         factory.Temporary = _temporary;
@@ -271,18 +288,21 @@ public sealed partial class SqliteStateMachine
             new ReaderPool(() => OpenReader(state), _options.ReadersMax, _time, watches: !_options.Inline),
             new ForkStore(state.Factory, state.Path, space: _space),
             _costly,
-            _corruption);
+            _corruption
+        );
     }
 
-    private Reader OpenReader(StateFile state) => new(
-        state.Factory.OpenReader(state.Path),
-        state.Factory.OpenFunctions(entryClock: false),
-        state.Factory.Rules,
-        _time,
-        _options.Inline)
-    {
-        Times = state.Factory.Times,
-    };
+    private Reader OpenReader(StateFile state) =>
+        new(
+            state.Factory.OpenReader(state.Path),
+            state.Factory.OpenFunctions(entryClock: false),
+            state.Factory.Rules,
+            _time,
+            _options.Inline
+        )
+        {
+            Times = state.Factory.Times,
+        };
 
     // In a simulation, nothing runs concurrently with the writer.
     private void PrepareLoad()
@@ -308,17 +328,24 @@ public sealed partial class SqliteStateMachine
     /// <exception cref="RejectedException">There is not enough disk space.</exception>
     /// <exception cref="QueryFailedException">The conversion failed for another reason.</exception>
     internal async ValueTask<(Stream? Converted, string? Refusal)> ConvertAsync(
-        Stream source, CancellationToken cancellation)
+        Stream source,
+        CancellationToken cancellation
+    )
     {
         try
         {
             using var worker = new SqliteWorker("SQLite load", _options.Inline);
             return await ConvertedDatabase.MakeAsync(source, Factory, Files, worker, cancellation);
         }
-        catch (Exception full) when (full is DiskException { Error: DiskError.NoSpace } || (full is SqliteException { Code: var code } && ResultCode.Primary(code) == ResultCode.Full))
+        catch (Exception full)
+            when (full is DiskException { Error: DiskError.NoSpace }
+                || (full is SqliteException { Code: var code } && ResultCode.Primary(code) == ResultCode.Full)
+            )
         {
             throw new RejectedException(
-                RejectReason.DiskFull, "This node's disk has no room to look at the database, which takes up to twice its size. Nothing was loaded; free space, or send it to another node.");
+                RejectReason.DiskFull,
+                "This node's disk has no room to look at the database, which takes up to twice its size. Nothing was loaded; free space, or send it to another node."
+            );
         }
         catch (Exception failed) when (failed is DiskException or SqliteException)
         {
@@ -335,12 +362,19 @@ public sealed partial class SqliteStateMachine
             using SqliteConnection connection = factory.OpenWriter(Files.Incoming);
             string? verdict = IntegrityCheck.Verdict(connection);
             string? size = connection.Scalar("PRAGMA page_size");
-            string? tables = connection.Scalar("SELECT count(*) FROM sqlite_master WHERE name IN ('_graft_row', '_graft_setting', '_graft_load')");
-            if (verdict is not null || size != PageBytes.ToString(CultureInfo.InvariantCulture) || tables != OwnNames.TableCount.ToString(CultureInfo.InvariantCulture))
+            string? tables = connection.Scalar(
+                "SELECT count(*) FROM sqlite_master WHERE name IN ('_graft_row', '_graft_setting', '_graft_load')"
+            );
+            if (
+                verdict is not null
+                || size != PageBytes.ToString(CultureInfo.InvariantCulture)
+                || tables != OwnNames.TableCount.ToString(CultureInfo.InvariantCulture)
+            )
             {
                 throw new SqliteException(
                     ResultCode.Corrupt,
-                    $"What was to be restored isn't a database of Graft's: quick_check says '{verdict ?? "ok"}', its pages have {size} bytes, and it has {tables} of Graft's {OwnNames.TableCount} tables.");
+                    $"What was to be restored isn't a database of Graft's: quick_check says '{verdict ?? "ok"}', its pages have {size} bytes, and it has {tables} of Graft's {OwnNames.TableCount} tables."
+                );
             }
         }
         finally
@@ -349,7 +383,8 @@ public sealed partial class SqliteStateMachine
         }
     }
 
-    private ConnectionFactory FilesOf(Engine? engine) => engine is null || engine.Fingerprint == State.Engine.Fingerprint ? Factory : OpenFiles(engine);
+    private ConnectionFactory FilesOf(Engine? engine) =>
+        engine is null || engine.Fingerprint == State.Engine.Fingerprint ? Factory : OpenFiles(engine);
 
     private void DisposeIfUnused(ConnectionFactory factory)
     {
@@ -426,7 +461,10 @@ public sealed partial class SqliteStateMachine
 
         if (factory.Writer.FlushFailed)
         {
-            throw new SqliteException(ResultCode.InputOutputFlush, $"'{Files.Incoming}' couldn't be flushed; the state before it is still there.");
+            throw new SqliteException(
+                ResultCode.InputOutputFlush,
+                $"'{Files.Incoming}' couldn't be flushed; the state before it is still there."
+            );
         }
 
         string? old = Files.Install();

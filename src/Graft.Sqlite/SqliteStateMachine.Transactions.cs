@@ -27,14 +27,19 @@ public sealed partial class SqliteStateMachine
     /// <remarks>Returns false if the request is large, or has statements other than row changes.</remarks>
     internal bool MayTakeOpenIds(SqlRequest request)
     {
-        if (Volatile.Read(ref _open)?.Batch.Ids is not { HasOpen: true } ids || ids.FindContested() is not { } contested
-            || request.Statements.Sum(static each => (long)each.TextBytes) > ExaminedBytesMax)
+        if (
+            Volatile.Read(ref _open)?.Batch.Ids is not { HasOpen: true } ids
+            || ids.FindContested() is not { } contested
+            || request.Statements.Sum(static each => (long)each.TextBytes) > ExaminedBytesMax
+        )
         {
             return false;
         }
 
         List<string>?[] tables =
-            [.. request.Statements.Select(static each => InsertText.FindTables(Encoding.UTF8.GetBytes(each.Sql)))];
+        [
+            .. request.Statements.Select(static each => InsertText.FindTables(Encoding.UTF8.GetBytes(each.Sql))),
+        ];
         return !tables.Contains(null) && tables.Any(each => each!.Exists(contested.Contains));
     }
 

@@ -53,9 +53,18 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     public SqliteStateMachine(SqliteOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
-        if (string.IsNullOrEmpty(options.Directory) || options.ReadersMax <= 0 || options.WalBytesMax <= 0 || options.DigestBytesPerSecond <= 0 || options.TemporaryBytesMax <= 0)
+        if (
+            string.IsNullOrEmpty(options.Directory)
+            || options.ReadersMax <= 0
+            || options.WalBytesMax <= 0
+            || options.DigestBytesPerSecond <= 0
+            || options.TemporaryBytesMax <= 0
+        )
         {
-            throw new ArgumentException($"A directory and limits above zero were expected, not {options}.", nameof(options));
+            throw new ArgumentException(
+                $"A directory and limits above zero were expected, not {options}.",
+                nameof(options)
+            );
         }
 
         _options = options;
@@ -65,9 +74,23 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         _wal = new WalCheckpointer(options.WalBytesMax, Checkpoint, _time);
         _corruption = new CorruptionCheck(OpenToCheck, _time);
         _queries = new QueryService(
-            () => _readers ?? throw NotOpen, _accounts, _corruption.Suspect, NewAnswer, _time, options.Inline);
-        string? kept = options is { Disk: null, Inline: false } ? Path.GetFullPath(Path.Combine(options.Directory, "engines")) : null;
-        _agreement = new ClusterEngineConfig(new Engines(new Engine(SqliteLibrary.Load(options.Library), options.ForeignKeys, options.Rules), kept, followsForeignKeys: options.ExplicitForeignKeys is null));
+            () => _readers ?? throw NotOpen,
+            _accounts,
+            _corruption.Suspect,
+            NewAnswer,
+            _time,
+            options.Inline
+        );
+        string? kept = options is { Disk: null, Inline: false }
+            ? Path.GetFullPath(Path.Combine(options.Directory, "engines"))
+            : null;
+        _agreement = new ClusterEngineConfig(
+            new Engines(
+                new Engine(SqliteLibrary.Load(options.Library), options.ForeignKeys, options.Rules),
+                kept,
+                followsForeignKeys: options.ExplicitForeignKeys is null
+            )
+        );
         _worker = new SqliteWorker("SQLite writer", options.Inline, keepsCaller: true);
         var desk = new TransactionManager(() => Database, _worker, _accounts, NewAnswer, _time, options.Inline)
         {
@@ -92,12 +115,13 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// Takes the request that rebuilds the inconsistent indexes found after a query, to be sent through the log; null
     /// if there are none. Thread-safe.
     /// </summary>
-    internal SqlRequest? TakeRepair() => _corruption.TakeRepair() is { } statements
-        ? new SqlRequest([.. statements.Select(static sql => new SqlStatement(sql))])
-        {
-            StepBudget = SqlRequest.StepBudgetMax,
-        }
-        : null;
+    internal SqlRequest? TakeRepair() =>
+        _corruption.TakeRepair() is { } statements
+            ? new SqlRequest([.. statements.Select(static sql => new SqlStatement(sql))])
+            {
+                StepBudget = SqlRequest.StepBudgetMax,
+            }
+            : null;
 
     /// <summary>Checks the whole file and records any corruption.</summary>
     internal void CheckIntegrity() => _corruption.Check();
@@ -204,7 +228,8 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         catch (SqliteException unread) when (CorruptionCheck.IsNotUnderstood(unread))
         {
             throw new SqliteLibraryException(
-                $"SQLite {LibraryVersion} can't read the schema of this database: {unread.Message}. If the other nodes compute with a newer one, start this node with the same (graft start --sqlite).");
+                $"SQLite {LibraryVersion} can't read the schema of this database: {unread.Message}. If the other nodes compute with a newer one, start this node with the same (graft start --sqlite)."
+            );
         }
     }
 
@@ -222,7 +247,10 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             // Add the position so that the node can name the entry, and skip it if no node can apply it.
             string where = failed.Statement is { } statement ? $", in the statement {statement}" : "";
             throw new SqliteException(
-                failed.Code, $"{failed.Message} (at entry {batch.At(applied).Index}{where})", failed)
+                failed.Code,
+                $"{failed.Message} (at entry {batch.At(applied).Index}{where})",
+                failed
+            )
             {
                 Data = { ["Graft.Position"] = applied },
             };
@@ -234,8 +262,10 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             {
                 BatchTransaction transaction = Database.Batch;
                 Transactions.RecordClock();
-                while (applied < batch.Count
-                    && transaction.TryApplyShallow(batch[applied], AppliedAtOf(batch, applied), out byte[]? answer))
+                while (
+                    applied < batch.Count
+                    && transaction.TryApplyShallow(batch[applied], AppliedAtOf(batch, applied), out byte[]? answer)
+                )
                 {
                     _queries.RecentResults.Record(batch.At(applied).Index, answer);
                     batch.Answer(applied++, answer);
@@ -244,17 +274,18 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             return applied == batch.Count;
         }
 
-        void ApplyRest() => GuardFlushes(() =>
-        {
-            BatchTransaction transaction = Database.Batch;
-            Transactions.RecordClock();
-            for (; applied < batch.Count; applied++)
+        void ApplyRest() =>
+            GuardFlushes(() =>
             {
-                byte[] answer = transaction.Apply(batch[applied], AppliedAtOf(batch, applied));
-                _queries.RecentResults.Record(batch.At(applied).Index, answer);
-                batch.Answer(applied, answer);
-            }
-        });
+                BatchTransaction transaction = Database.Batch;
+                Transactions.RecordClock();
+                for (; applied < batch.Count; applied++)
+                {
+                    byte[] answer = transaction.Apply(batch[applied], AppliedAtOf(batch, applied));
+                    _queries.RecentResults.Record(batch.At(applied).Index, answer);
+                    batch.Answer(applied, answer);
+                }
+            });
     }
 
     /// <inheritdoc/>
@@ -302,13 +333,16 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     public bool TryLeaveOpen() => !_restored && !_isDiscarded && Database.Batch.TryKeep();
 
     /// <inheritdoc/>
-    public async ValueTask CheckpointAsync() => await _worker.RunAsync(() => GuardFlushes(() =>
-    {
-        LogIndex applied = ReadApplied(Database.Session.Connection);
-        FlushWal();
-        Durable = applied;
-        Checkpoint();
-    }));
+    public async ValueTask CheckpointAsync() =>
+        await _worker.RunAsync(() =>
+            GuardFlushes(() =>
+            {
+                LogIndex applied = ReadApplied(Database.Session.Connection);
+                FlushWal();
+                Durable = applied;
+                Checkpoint();
+            })
+        );
 
     /// <summary>
     /// Returns whether the same statements, regardless of parameters, took more than a million steps when they last ran
@@ -355,8 +389,11 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
 
     /// <inheritdoc cref="QueryService.DescribeAsync"/>
     internal ValueTask<SqlDescription> DescribeAsync(
-        ReadOnlyMemory<byte> sql, QueryPrincipal asker, string? user, CancellationToken cancellation) =>
-        _queries.DescribeAsync(sql, asker, user, cancellation);
+        ReadOnlyMemory<byte> sql,
+        QueryPrincipal asker,
+        string? user,
+        CancellationToken cancellation
+    ) => _queries.DescribeAsync(sql, asker, user, cancellation);
 
     /// <summary>
     /// Runs a query and streams its result in chunks as SQLite produces it, at the pace of the consumer.
@@ -385,8 +422,14 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     {
         Reader reader = OpenReader(State);
         reader.Begin();
-        return ValueTask.FromResult<IStateDigest?>(new LogicalDigest(
-            _wal.Register(reader, givesWay: true), _time, _options.DigestBytesPerSecond, _corruption.Suspect));
+        return ValueTask.FromResult<IStateDigest?>(
+            new LogicalDigest(
+                _wal.Register(reader, givesWay: true),
+                _time,
+                _options.DigestBytesPerSecond,
+                _corruption.Suspect
+            )
+        );
     }
 
     /// <inheritdoc/>
@@ -464,13 +507,17 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     private static LogIndex ReadApplied(SqliteConnection connection)
     {
         using SqliteStatement read = connection.Prepare("SELECT value FROM _graft_row WHERE key=x'00'");
-        return read.StepOrThrow() ? new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(read.Bytes(0))) : LogIndex.Zero;
+        return read.StepOrThrow()
+            ? new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(read.Bytes(0)))
+            : LogIndex.Zero;
     }
 
     private static List<StateRow> ReadRows(SqliteConnection connection)
     {
         var rows = new List<StateRow>();
-        using SqliteStatement read = connection.Prepare("SELECT key, value FROM _graft_row WHERE key<>x'00' ORDER BY key");
+        using SqliteStatement read = connection.Prepare(
+            "SELECT key, value FROM _graft_row WHERE key<>x'00' ORDER BY key"
+        );
         while (read.StepOrThrow())
         {
             rows.Add(new StateRow(read.Bytes(0).ToArray(), (ReadOnlyMemory<byte>)read.Bytes(1).ToArray()));
@@ -578,6 +625,9 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     {
         _isDiscarded = true;
         Files.Fail();
-        throw new SqliteException(code, $"The database '{Files.Current}' is given up: {why}. It is renamed; the next start takes the newest snapshot and the log behind it.");
+        throw new SqliteException(
+            code,
+            $"The database '{Files.Current}' is given up: {why}. It is renamed; the next start takes the newest snapshot and the log behind it."
+        );
     }
 }

@@ -10,7 +10,7 @@ namespace Graft.Storage;
 /// </remarks>
 internal static partial class Planted
 {
-    internal const bool TurnRollsSegment = Id == nameof(TurnRollsSegment);                         // B09
-    internal const bool SnapshotNotFlushed = Id == nameof(SnapshotNotFlushed);                     // G11
-    internal const bool SnapshotNameNotFlushed = Id == nameof(SnapshotNameNotFlushed);             // G11
+    internal const bool TurnRollsSegment = Id == nameof(TurnRollsSegment); // B09
+    internal const bool SnapshotNotFlushed = Id == nameof(SnapshotNotFlushed); // G11
+    internal const bool SnapshotNameNotFlushed = Id == nameof(SnapshotNameNotFlushed); // G11
 }

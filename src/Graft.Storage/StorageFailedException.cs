@@ -15,16 +15,17 @@ public sealed class StorageFailedException : Exception
     /// <param name="path">The affected file or directory, relative to the data directory.</param>
     /// <param name="inner">The underlying disk error.</param>
     public StorageFailedException(string operation, string path, DiskException inner)
-        : base($"Storage failed and takes no more, because what is durable is unknown. {Reason(inner)} Restart the node when the disk is sound.", inner)
+        : base(
+            $"Storage failed and takes no more, because what is durable is unknown. {Reason(inner)} Restart the node when the disk is sound.",
+            inner
+        )
     {
         Operation = operation;
         Path = path;
     }
 
     internal StorageFailedException(DiskException failure)
-        : this(failure.Operation, failure.Path, failure)
-    {
-    }
+        : this(failure.Operation, failure.Path, failure) { }
 
     /// <summary>The operation that failed, such as "flush" or "write".</summary>
     public string Operation { get; }

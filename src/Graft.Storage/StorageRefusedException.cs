@@ -7,7 +7,5 @@ namespace Graft.Storage;
 public sealed class StorageRefusedException : Exception
 {
     internal StorageRefusedException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 }

@@ -28,22 +28,25 @@ internal sealed class ExecCommands
 
     /// <summary>Sends the outcome to each client whose command has exited.</summary>
     /// <param name="isLast">Whether the run is ending, so that the remaining commands can no longer start.</param>
-    internal void ReportOutcomes(bool isLast) => _commands.RemoveAll(each =>
-    {
-        (ExecClient client, StartedProcess command) = each;
-        if (command.HasEnded)
+    internal void ReportOutcomes(bool isLast) =>
+        _commands.RemoveAll(each =>
         {
-            client.Reply(command.Failure is { } failure
-                ? new ExecReply(ExecOutcome.NotStarted, command.ExitCode, failure)
-                : new ExecReply(ExecOutcome.Ended, command.ExitCode, ""));
-        }
-        else if (isLast)
-        {
-            client.Reply(new ExecReply(ExecOutcome.Failed, 0, "The program has ended."));
-        }
+            (ExecClient client, StartedProcess command) = each;
+            if (command.HasEnded)
+            {
+                client.Reply(
+                    command.Failure is { } failure
+                        ? new ExecReply(ExecOutcome.NotStarted, command.ExitCode, failure)
+                        : new ExecReply(ExecOutcome.Ended, command.ExitCode, "")
+                );
+            }
+            else if (isLast)
+            {
+                client.Reply(new ExecReply(ExecOutcome.Failed, 0, "The program has ended."));
+            }
 
-        return command.HasEnded;
-    });
+            return command.HasEnded;
+        });
 
     private void Serve(ExecClient client, StartedProcess command)
     {

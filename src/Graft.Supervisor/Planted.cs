@@ -7,5 +7,5 @@ namespace Graft.Supervisor;
 internal static partial class Planted
 {
     internal const bool OpenCommitForgotten = Id == nameof(OpenCommitForgotten); // an abandoned commit is kept
-    internal const bool FreshSizeBelieved = Id == nameof(FreshSizeBelieved);     // a new -shm file has 0 pages
+    internal const bool FreshSizeBelieved = Id == nameof(FreshSizeBelieved); // a new -shm file has 0 pages
 }

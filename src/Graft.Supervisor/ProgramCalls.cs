@@ -26,7 +26,11 @@ internal sealed class ProgramCalls
     private bool _isDeniedLogged;
 
     internal ProgramCalls(
-        CallListener listener, DatabaseFiles[] databases, DatabaseGuard[] guards, Action<LogLevel, string> log)
+        CallListener listener,
+        DatabaseFiles[] databases,
+        DatabaseGuard[] guards,
+        Action<LogLevel, string> log
+    )
     {
         _listener = listener;
         _databases = databases;
@@ -47,8 +51,11 @@ internal sealed class ProgramCalls
 
         switch ((SystemCall)call.Number)
         {
-            case SystemCall.Write or SystemCall.WriteAt or SystemCall.WriteVector or SystemCall.WriteVectorAt
-                or SystemCall.WriteVectorAt2:
+            case SystemCall.Write
+            or SystemCall.WriteAt
+            or SystemCall.WriteVector
+            or SystemCall.WriteVectorAt
+            or SystemCall.WriteVectorAt2:
                 HandleWrite(call);
                 return;
             case SystemCall.SendFile:
@@ -81,7 +88,11 @@ internal sealed class ProgramCalls
                 return;
             case SystemCall.OpenAt2:
                 AnswerOpen(
-                    call, unchecked((int)call.Argument0), call.Argument1, ReadOpenFlags(call.Process, call.Argument2));
+                    call,
+                    unchecked((int)call.Argument0),
+                    call.Argument1,
+                    ReadOpenFlags(call.Process, call.Argument2)
+                );
                 return;
             case SystemCall.UnlinkAt when (call.Argument2 & RemoveDirectory) != 0:
                 // The kernel refuses to remove a directory that contains a database.
@@ -142,7 +153,8 @@ internal sealed class ProgramCalls
             ? _listener.MeasureVectors(call.Process, call.Argument1, vectors)
             : (long)Math.Min(call.Argument2, int.MaxValue);
         uint frame = 0;
-        WalWrite kind = length < 0 ? WalWrite.Unsupported
+        WalWrite kind =
+            length < 0 ? WalWrite.Unsupported
             : length == 0 ? WalWrite.Harmless
             : _databases[place].Classify(FindOffset(call), length, out frame);
         switch (kind)
@@ -166,8 +178,10 @@ internal sealed class ProgramCalls
     // These calls change a file with data that the supervisor can't read beforehand. SQLite needs none of them.
     private void AnswerRawChange(in Notification call, ulong descriptor, string name)
     {
-        if (TryIdentifyDescriptor(call.Process, descriptor, out FileIdentity file)
-            && FindDatabase(file) is >= 0 and int place)
+        if (
+            TryIdentifyDescriptor(call.Process, descriptor, out FileIdentity file)
+            && FindDatabase(file) is >= 0 and int place
+        )
         {
             RefuseChange(call, _databases[place].Path, name);
         }
@@ -181,9 +195,11 @@ internal sealed class ProgramCalls
     private void AnswerMap(in Notification call)
     {
         const ulong Writable = 2;
-        if (TryIdentifyDescriptor(call.Process, call.Argument4, out FileIdentity file)
+        if (
+            TryIdentifyDescriptor(call.Process, call.Argument4, out FileIdentity file)
             && FindDatabase(file) is >= 0 and int place
-            && (file == _databases[place].Log || (file == _databases[place].Main && (call.Argument2 & Writable) != 0)))
+            && (file == _databases[place].Log || (file == _databases[place].Main && (call.Argument2 & Writable) != 0))
+        )
         {
             RefuseChange(call, _databases[place].Path, "mmap");
         }
@@ -198,11 +214,13 @@ internal sealed class ProgramCalls
         const int NotAFile = Linux.PathOnly | 0x10000;
         const int DoNotFollow = 0x20000;
         int flags = unchecked((int)callFlags);
-        if ((flags & (Linux.Truncate | Linux.WriteOnly | Linux.ReadWrite)) == 0
+        if (
+            (flags & (Linux.Truncate | Linux.WriteOnly | Linux.ReadWrite)) == 0
             || (flags & NotAFile) != 0
             || (flags & Linux.CreateNew) == Linux.CreateNew
             || !TryIdentifyPath(call.Process, directory, path, (flags & DoNotFollow) != 0, out FileIdentity file)
-            || FindDatabase(file) is not (>= 0 and int place))
+            || FindDatabase(file) is not (>= 0 and int place)
+        )
         {
             _listener.Continue(call.Id);
         }
@@ -280,8 +298,9 @@ internal sealed class ProgramCalls
         Span<byte> path = stackalloc byte[ProcessFolder.PathMax];
         Span<byte> text = stackalloc byte[64];
         ProcessFolder.WritePath(path, call.Process, "/fdinfo/"u8, unchecked((int)call.Argument0));
-        return Linux.TryReadStart(path, text)
-            && Utf8Parser.TryParse(text["pos:\t".Length..], out long position, out _) ? position : -1;
+        return Linux.TryReadStart(path, text) && Utf8Parser.TryParse(text["pos:\t".Length..], out long position, out _)
+            ? position
+            : -1;
     }
 
     private void HandleUnidentified(in Notification call)
@@ -298,7 +317,8 @@ internal sealed class ProgramCalls
             _log(
                 LogLevel.Error,
                 $"Process {call.Process} runs as another user, whose writes the supervisor can't see. They fail. Use "
-                + "one user for all processes, or give the container the capability SYS_PTRACE.");
+                    + "one user for all processes, or give the container the capability SYS_PTRACE."
+            );
         }
 
         _listener.Finish(call.Id, Linux.InputOutput);
@@ -331,7 +351,8 @@ internal sealed class ProgramCalls
         _log(
             LogLevel.Warning,
             $"Process {call.Process} tried to change {path} with {how}, which can't be replicated. The call failed "
-            + "with \"Device or resource busy\". Change the database through SQLite.");
+                + "with \"Device or resource busy\". Change the database through SQLite."
+        );
     }
 
     private void RefuseForeign(in Notification call)
@@ -352,8 +373,9 @@ internal sealed class ProgramCalls
         _log(
             LogLevel.Warning,
             $"Process {call.Process} wanted to replace, delete or empty the file of {database.Path}. It got "
-            + "\"Device or resource busy\", since the other machines would keep the old content. Change the database "
-            + "through SQLite.");
+                + "\"Device or resource busy\", since the other machines would keep the old content. Change the database "
+                + "through SQLite."
+        );
     }
 
     private bool IsOpenDatabase(in Notification call)
@@ -425,7 +447,8 @@ internal sealed class ProgramCalls
         }
 
         // As the program sees it, which may have another root. /proc/self would lead to the supervisor's descriptors.
-        (string start, int replaced) = name.StartsWith("/proc/self/"u8) ? ($"/proc/{process}", "/proc/self".Length)
+        (string start, int replaced) =
+            name.StartsWith("/proc/self/"u8) ? ($"/proc/{process}", "/proc/self".Length)
             : name.StartsWith("/proc/thread-self/"u8) ? ($"/proc/{process}", "/proc/thread-self".Length)
             : name.StartsWith("/dev/fd/"u8) ? ($"/proc/{process}", "/dev".Length)
             : name[0] == (byte)'/' ? ($"/proc/{process}/root", 0)

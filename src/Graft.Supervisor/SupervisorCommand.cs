@@ -12,9 +12,10 @@ internal static class SupervisorCommand
 
     /// <summary>The reason that this machine cannot supervise an application, or null if it can.</summary>
     internal static string? UnsupportedReason =>
-        OperatingSystem.IsLinux() && RuntimeInformation.OSArchitecture == Architecture.X64 ? null
-        : "graft run needs Linux on x64. Here a program can use the database through graft start: with SQL over "
-            + "HTTP, a client of libSQL, or the ADO.NET provider.";
+        OperatingSystem.IsLinux() && RuntimeInformation.OSArchitecture == Architecture.X64
+            ? null
+            : "graft run needs Linux on x64. Here a program can use the database through graft start: with SQL over "
+                + "HTTP, a client of libSQL, or the ADO.NET provider.";
 
     internal static int Run(string[] arguments)
     {
@@ -52,7 +53,8 @@ internal static class SupervisorCommand
             node.Log(
                 LogLevel.Warning,
                 "The limit for the resident set is set already, so processes of this run can't be found if the "
-                + "supervisor is killed.");
+                    + "supervisor is killed."
+            );
         }
 
         DatabaseFiles[] databases = [.. options.Databases.Select(path => new DatabaseFiles(path))];
@@ -76,16 +78,14 @@ internal static class SupervisorCommand
         const int User2 = 12;
         foreach (int signal in (int[])[HangUp, Interrupt, Quit, User1, User2, Linux.Terminate])
         {
-            yield return PosixSignalRegistration.Create(
-                (PosixSignal)signal,
-                context =>
+            yield return PosixSignalRegistration.Create((PosixSignal)signal, context =>
+            {
+                context.Cancel = true;
+                if (signal > Quit || !Linux.IsInForeground())
                 {
-                    context.Cancel = true;
-                    if (signal > Quit || !Linux.IsInForeground())
-                    {
-                        loop.Signal(signal);
-                    }
-                });
+                    loop.Signal(signal);
+                }
+            });
         }
     }
 

@@ -48,8 +48,16 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         _listener = new CallListener(_processes.WaitForListener());
         _guards =
         [
-            .. databases.Select((files, place) => new DatabaseGuard(
-                (byte)place, files, _listener, node, isCopied: !options.IsWhole && !files.IsChanged)),
+            .. databases.Select(
+                (files, place) =>
+                    new DatabaseGuard(
+                        (byte)place,
+                        files,
+                        _listener,
+                        node,
+                        isCopied: !options.IsWhole && !files.IsChanged
+                    )
+            ),
         ];
         _calls = new ProgramCalls(_listener, databases, _guards, node.Log);
         _openFiles = new OpenFilesWatch(databases, Wake);
@@ -76,9 +84,11 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         _node.SendHello(
             _run,
             [
-                .. _databases.Select(
-                    files => (files.Path, files.PageSize, files.TryReadState(out WalState state) ? state.Pages : 0)),
-            ]);
+                .. _databases.Select(files =>
+                    (files.Path, files.PageSize, files.TryReadState(out WalState state) ? state.Pages : 0)
+                ),
+            ]
+        );
         while ((!_processes.HaveAllExited || IsSettling()) && (_hasBegun || !_isOver))
         {
             Wait();
@@ -113,7 +123,12 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         files[0] = new Awaited { File = _isListening ? _listener.File : -1, Events = Readable };
         short ofNode = _node.HasOutput ? (short)(Readable | Writable) : Readable;
         files[1] = new Awaited { File = _node.File, Events = ofNode };
-        files[2] = new Awaited { File = _wake, Events = Readable, Found = 0 };
+        files[2] = new Awaited
+        {
+            File = _wake,
+            Events = Readable,
+            Found = 0,
+        };
         Linux.Call(SystemCall.Poll, (nint)files, 3, (nint)Math.Clamp(_nextPoll - Now, 0, IdleMilliseconds));
         if ((files[0].Found & Readable) != 0 && _listener.TryReceive(out Notification call))
         {
@@ -216,7 +231,8 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             LogLevel.Warning,
             hasMajority
                 ? "There is a majority again: the program's writes go on."
-                : "There is no majority: the program's writes wait, as for another writer. Reads go on.");
+                : "There is no majority: the program's writes wait, as for another writer. Reads go on."
+        );
 
         _nextPoll = 0;
     }
@@ -253,8 +269,10 @@ internal sealed unsafe class SupervisorLoop : IDisposable
 
     private void ReportFindings()
     {
-        while (_openFiles.Found.TryPeek(out (Finding What, string Text) found)
-            && _node.TrySendFound(found.What, found.Text))
+        while (
+            _openFiles.Found.TryPeek(out (Finding What, string Text) found)
+            && _node.TrySendFound(found.What, found.Text)
+        )
         {
             _openFiles.Found.TryDequeue(out _);
         }

@@ -12,7 +12,13 @@ namespace Graft.Supervisor;
 /// <param name="Databases">The paths of the databases.</param>
 /// <param name="Command">The application's executable and arguments.</param>
 internal sealed record SupervisorOptions(
-    string Node, ulong Run, string Home, bool IsWhole, IReadOnlyList<string> Databases, string[] Command)
+    string Node,
+    ulong Run,
+    string Home,
+    bool IsWhole,
+    IReadOnlyList<string> Databases,
+    string[] Command
+)
 {
     internal const string Usage =
         "--node SOCKET --run NUMBER --home DIRECTORY [--whole] --database FILE [--database FILE ...] "
@@ -50,11 +56,12 @@ internal sealed record SupervisorOptions(
             }
         }
 
-        return databases.Count is > 0 and <= byte.MaxValue
+        return
+            databases.Count is > 0 and <= byte.MaxValue
             && named.TryGetValue("--node", out string? node)
             && named.TryGetValue("--home", out string? home)
             && ulong.TryParse(named.GetValueOrDefault("--run"), CultureInfo.InvariantCulture, out ulong run)
-                ? new SupervisorOptions(node, run, home, isWhole, databases, arguments[(end + 1)..])
-                : throw new FormatException("The socket of the node, the run, its home or the database is missing.");
+            ? new SupervisorOptions(node, run, home, isWhole, databases, arguments[(end + 1)..])
+            : throw new FormatException("The socket of the node, the run, its home or the database is missing.");
     }
 }

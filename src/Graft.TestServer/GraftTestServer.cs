@@ -47,27 +47,34 @@ public sealed class GraftTestServer : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The initial database or SQL was rejected.</exception>
     /// <exception cref="DatabaseFileException">The initial file can't be read or isn't a SQLite database.</exception>
     public static Task<GraftTestServer> StartAsync(
-        GraftTestServerOptions? options = null, CancellationToken cancellation = default)
+        GraftTestServerOptions? options = null,
+        CancellationToken cancellation = default
+    )
     {
         // Run on the thread pool, so that a test can block its own thread until the server is ready.
         return Task.Run(() => StartCoreAsync(options ?? new GraftTestServerOptions(), cancellation), cancellation);
     }
 
     /// <summary>Stops the server and deletes its data.</summary>
-    public ValueTask DisposeAsync() => new(Task.Run(async () =>
-    {
-        try
-        {
-            await Server.DisposeAsync();
-        }
-        finally
-        {
-            Remove(_folder);
-        }
-    }));
+    public ValueTask DisposeAsync() =>
+        new(
+            Task.Run(async () =>
+            {
+                try
+                {
+                    await Server.DisposeAsync();
+                }
+                finally
+                {
+                    Remove(_folder);
+                }
+            })
+        );
 
     private static async Task<GraftTestServer> StartCoreAsync(
-        GraftTestServerOptions options, CancellationToken cancellation)
+        GraftTestServerOptions options,
+        CancellationToken cancellation
+    )
     {
         string folder = Directory.CreateTempSubdirectory("graft-test-").FullName;
         GraftServer? server = null;
@@ -102,7 +109,11 @@ public sealed class GraftTestServer : IAsyncDisposable
     }
 
     private static async Task FillAsync(
-        SqliteDatabase database, GraftTestServerOptions options, string folder, CancellationToken cancellation)
+        SqliteDatabase database,
+        GraftTestServerOptions options,
+        string folder,
+        CancellationToken cancellation
+    )
     {
         if (options.DatabaseFile is { } given)
         {
@@ -126,7 +137,8 @@ public sealed class GraftTestServer : IAsyncDisposable
             using var text = new MemoryStream(Encoding.UTF8.GetBytes(options.Sql));
             ThrowIfFailed(
                 await database.RunAsync(text, SqlRequest.StepBudgetMax, LoadLifetime, cancellation: cancellation),
-                nameof(GraftTestServerOptions.Sql));
+                nameof(GraftTestServerOptions.Sql)
+            );
         }
     }
 

@@ -12,13 +12,36 @@ public sealed partial class AlertTests
     [Fact]
     public void Every_measurement_that_a_rule_looks_at_exists()
     {
-        string[] known = [.. Instrument().Matches(Page("reference", "metrics.md")).Select(static match => match.Groups["name"].Value.Replace('.', '_'))];
-        string[] used = [.. Expression().Matches(Rules).SelectMany(static rule => Series().Matches(rule.Value)).Select(static match => match.Value).Except(["graft_group", "graft_peer"])];
+        string[] known =
+        [
+            .. Instrument()
+                .Matches(Page("reference", "metrics.md"))
+                .Select(static match => match.Groups["name"].Value.Replace('.', '_')),
+        ];
+        string[] used =
+        [
+            .. Expression()
+                .Matches(Rules)
+                .SelectMany(static rule => Series().Matches(rule.Value))
+                .Select(static match => match.Value)
+                .Except(["graft_group", "graft_peer"]),
+        ];
 
         Assert.True(used.Length >= 7, $"Only {used.Length} are looked at.");
 
         // A series name is the instrument's name followed by its unit and the kind of series.
-        Repository.AssertNone(used.Where(series => !known.Any(name => Regex.IsMatch(series, $"^{name}(_seconds|_bytes)?(_total|_bucket|_count|_sum)?$", RegexOptions.None, TimeSpan.FromSeconds(10)))));
+        Repository.AssertNone(
+            used.Where(series =>
+                !known.Any(name =>
+                    Regex.IsMatch(
+                        series,
+                        $"^{name}(_seconds|_bytes)?(_total|_bucket|_count|_sum)?$",
+                        RegexOptions.None,
+                        TimeSpan.FromSeconds(10)
+                    )
+                )
+            )
+        );
     }
 
     [Fact]
@@ -27,22 +50,38 @@ public sealed partial class AlertTests
         string page = Page("operations", "monitoring.md");
 
         Assert.NotEmpty(Alert().Matches(Rules));
-        Repository.AssertNone(Alert().Matches(Rules)
-            .Select(static rule => $"| `{rule.Groups["name"].Value}` | {rule.Groups["severity"].Value} |")
-            .Where(row => !page.Contains(row, StringComparison.Ordinal)));
+        Repository.AssertNone(
+            Alert()
+                .Matches(Rules)
+                .Select(static rule => $"| `{rule.Groups["name"].Value}` | {rule.Groups["severity"].Value} |")
+                .Where(row => !page.Contains(row, StringComparison.Ordinal))
+        );
     }
 
-    private static string Page(string folder, string name) => File.ReadAllText(Path.Combine(Repository.Root, "docs", folder, name));
+    private static string Page(string folder, string name) =>
+        File.ReadAllText(Path.Combine(Repository.Root, "docs", folder, name));
 
-    [GeneratedRegex(@"^\| `(?<name>graft\.[\w.]+)` \|", RegexOptions.ExplicitCapture | RegexOptions.Multiline, matchTimeoutMilliseconds: 10_000)]
+    [GeneratedRegex(
+        @"^\| `(?<name>graft\.[\w.]+)` \|",
+        RegexOptions.ExplicitCapture | RegexOptions.Multiline,
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Instrument();
 
-    [GeneratedRegex(@"^ +expr: .*$", RegexOptions.ExplicitCapture | RegexOptions.Multiline, matchTimeoutMilliseconds: 10_000)]
+    [GeneratedRegex(
+        @"^ +expr: .*$",
+        RegexOptions.ExplicitCapture | RegexOptions.Multiline,
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Expression();
 
     [GeneratedRegex(@"\bgraft_\w+", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex Series();
 
-    [GeneratedRegex(@"- alert: (?<name>\w+)\n(.*\n){1,3}? +labels: \{ severity: (?<severity>\w+) \}", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
+    [GeneratedRegex(
+        @"- alert: (?<name>\w+)\n(.*\n){1,3}? +labels: \{ severity: (?<severity>\w+) \}",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Alert();
 }

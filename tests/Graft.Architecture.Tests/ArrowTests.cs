@@ -25,7 +25,9 @@ public sealed partial class ArrowTests
     [MemberData(nameof(Projects))]
     public void Every_project_has_a_place_in_the_house(string project) =>
         Assert.True(
-            Repository.Arrows.ContainsKey(project), $"{project} has no row in House.Arrows. Draw its arrows first.");
+            Repository.Arrows.ContainsKey(project),
+            $"{project} has no row in House.Arrows. Draw its arrows first."
+        );
 
     [Theory]
     [MemberData(nameof(Projects))]
@@ -44,11 +46,15 @@ public sealed partial class ArrowTests
     {
         string[] seen = [.. Repository.SeenBy(project), project];
         string[] foreign =
-            [.. Repository.Arrows.Keys.Except(
-                [.. seen, .. seen.Select(Repository.NamespaceOf)], StringComparer.Ordinal)];
+        [
+            .. Repository.Arrows.Keys.Except([.. seen, .. seen.Select(Repository.NamespaceOf)], StringComparer.Ordinal),
+        ];
 
         string[] files =
-            [.. Repository.Sources($"src/{project}", ".cs"), .. Repository.Sources($"src/{project}", ".csproj")];
+        [
+            .. Repository.Sources($"src/{project}", ".cs"),
+            .. Repository.Sources($"src/{project}", ".csproj"),
+        ];
 
         Assert.NotEmpty(files);
         Repository.AssertNone(files.SelectMany(file => Mentions(file, foreign)));
@@ -58,7 +64,8 @@ public sealed partial class ArrowTests
     [MemberData(nameof(ProjectsWithFolders))]
     public void Every_folder_has_a_place_in_its_project(string project)
     {
-        IEnumerable<string> found = Repository.Sources($"src/{project}", ".cs")
+        IEnumerable<string> found = Repository
+            .Sources($"src/{project}", ".cs")
             .Select(static file => FolderOf(Repository.Relative(file)["src/".Length..]))
             .Distinct();
 
@@ -92,7 +99,8 @@ public sealed partial class ArrowTests
             from arrow in arrows
             where Array.IndexOf(folders, FolderOf(arrow.To)) > Array.IndexOf(folders, FolderOf(arrow.From))
             orderby arrow.From, arrow.To
-            select $"{arrow.From} uses {arrow.Type} of {arrow.To}, which is above it in House.Folders.");
+            select $"{arrow.From} uses {arrow.Type} of {arrow.To}, which is above it in House.Folders."
+        );
     }
 
     // The path must start with the project name.
@@ -115,6 +123,7 @@ public sealed partial class ArrowTests
     [GeneratedRegex(
         @"\bGraft\.[A-Z][A-Za-z]*|(?<=^\s*(?:global\s+)?using\s+)Graft(?=\s*;)",
         RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 10_000)]
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Name();
 }

@@ -101,9 +101,9 @@ public sealed class ConsensusPurityTests
     {
         using PEReader file = Repository.OpenAssembly(Core);
 
-        Assert.All(
-            Repository.ReferencedAssemblies(file.GetMetadataReader()),
-            name => Assert.StartsWith("System.", name, StringComparison.Ordinal));
+        Assert.All(Repository.ReferencedAssemblies(file.GetMetadataReader()), name =>
+            Assert.StartsWith("System.", name, StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -124,7 +124,8 @@ public sealed class ConsensusPurityTests
     [InlineData("System.Int32", false)]
     [InlineData("System.Netting.Mesh", false)]
     [InlineData("System.Collections.Generic.SortedDictionary`2", false)]
-    public void A_ban_covers_nested_names_and_no_neighbours(string type, bool banned) => Assert.Equal(banned, IsBanned(type));
+    public void A_ban_covers_nested_names_and_no_neighbours(string type, bool banned) =>
+        Assert.Equal(banned, IsBanned(type));
 
     private static bool IsBanned(string type) =>
         BannedTypes.Any(banned => type == banned || type.StartsWith($"{banned}+", StringComparison.Ordinal))

@@ -17,7 +17,8 @@ internal sealed class FileArrows
     // Roslyn's TypeDefinitionDocuments record, which lists the files of a type without code, such as an enum.
     private static readonly Guid DocumentsOfType = new("932E74BC-DBA9-4478-8D46-0F32A7BAB3D3");
 
-    private static readonly Dictionary<int, OperandType> Operands = typeof(OpCodes).GetFields()
+    private static readonly Dictionary<int, OperandType> Operands = typeof(OpCodes)
+        .GetFields()
         .Select(static field => (OpCode)field.GetValue(null)!)
         .ToDictionary(static code => code.Value & 0xFFFF, static code => code.OperandType);
 
@@ -61,8 +62,10 @@ internal sealed class FileArrows
             Add(file, _metadata.GetInterfaceImplementation(each).Interface);
         }
 
-        foreach (GenericParameterConstraintHandle each in type.GetGenericParameters()
-            .SelectMany(parameter => _metadata.GetGenericParameter(parameter).GetConstraints()))
+        foreach (
+            GenericParameterConstraintHandle each in type.GetGenericParameters()
+                .SelectMany(parameter => _metadata.GetGenericParameter(parameter).GetConstraints())
+        )
         {
             Add(file, _metadata.GetGenericParameterConstraint(each).Type);
         }
@@ -100,8 +103,13 @@ internal sealed class FileArrows
         {
             int value = code.ReadByte();
             OperandType operand = Operands[value == 0xFE ? 0xFE00 | code.ReadByte() : value];
-            if (operand is OperandType.InlineField or OperandType.InlineMethod
-                or OperandType.InlineTok or OperandType.InlineType)
+            if (
+                operand
+                is OperandType.InlineField
+                    or OperandType.InlineMethod
+                    or OperandType.InlineTok
+                    or OperandType.InlineType
+            )
             {
                 Add(file, MetadataTokens.EntityHandle(code.ReadInt32()));
             }
@@ -113,14 +121,15 @@ internal sealed class FileArrows
         }
     }
 
-    private static int SizeOf(OperandType operand) => operand switch
-    {
-        OperandType.InlineNone => 0,
-        OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => 1,
-        OperandType.InlineVar => 2,
-        OperandType.InlineI8 or OperandType.InlineR => 8,
-        _ => 4,
-    };
+    private static int SizeOf(OperandType operand) =>
+        operand switch
+        {
+            OperandType.InlineNone => 0,
+            OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => 1,
+            OperandType.InlineVar => 2,
+            OperandType.InlineI8 or OperandType.InlineR => 8,
+            _ => 4,
+        };
 
     private void AddAttributes(string file, CustomAttributeHandleCollection attributes)
     {
@@ -184,7 +193,9 @@ internal sealed class FileArrows
 
         TypeDefinition type = _metadata.GetTypeDefinition(handle);
         string? file = type.GetMethods().Select(FileOf).FirstOrDefault(static each => each is not null)
-            ?? _symbols.GetCustomDebugInformation(handle).Select(_symbols.GetCustomDebugInformation)
+            ?? _symbols
+                .GetCustomDebugInformation(handle)
+                .Select(_symbols.GetCustomDebugInformation)
                 .Where(each => _symbols.GetGuid(each.Kind) == DocumentsOfType)
                 .Select(each => _symbols.GetBlobReader(each.Value).ReadCompressedInteger())
                 .Select(each => FileOf(MetadataTokens.DocumentHandle(each)))
@@ -242,8 +253,11 @@ internal sealed class FileArrows
         public Types GetTypeFromReference(MetadataReader reader, TypeReferenceHandle handle, byte rawTypeKind) => [];
 
         public Types GetTypeFromSpecification(
-            MetadataReader reader, object? genericContext, TypeSpecificationHandle handle, byte rawTypeKind) =>
-            reader.GetTypeSpecification(handle).DecodeSignature(this, genericContext);
+            MetadataReader reader,
+            object? genericContext,
+            TypeSpecificationHandle handle,
+            byte rawTypeKind
+        ) => reader.GetTypeSpecification(handle).DecodeSignature(this, genericContext);
     }
 }
 

@@ -33,9 +33,10 @@ public sealed class ForwardTests
     private static string NameOf(MetadataReader metadata, ExportedTypeHandle handle)
     {
         ExportedType type = metadata.GetExportedType(handle);
-        string outer = type.Implementation.Kind == HandleKind.ExportedType
-            ? NameOf(metadata, (ExportedTypeHandle)type.Implementation)
-            : metadata.GetString(type.Namespace);
+        string outer =
+            type.Implementation.Kind == HandleKind.ExportedType
+                ? NameOf(metadata, (ExportedTypeHandle)type.Implementation)
+                : metadata.GetString(type.Namespace);
         return $"{outer}.{metadata.GetString(type.Name)}";
     }
 }

@@ -12,8 +12,12 @@ public sealed class LineLengthTests
 {
     private const int Columns = 120;
 
-    private static readonly string ListPath =
-        Path.Combine(Repository.Root, "tests", "Graft.Architecture.Tests", "LongLines.txt");
+    private static readonly string ListPath = Path.Combine(
+        Repository.Root,
+        "tests",
+        "Graft.Architecture.Tests",
+        "LongLines.txt"
+    );
 
     [Fact]
     public void No_line_is_longer_than_120_columns_but_those_of_old_files()
@@ -30,7 +34,8 @@ public sealed class LineLengthTests
                 from row in allowed.OrderBy(static row => row.Key, StringComparer.Ordinal)
                 let left = Math.Min(row.Value, found[row.Key].Count())
                 where left > 0
-                select $"{row.Key} {left}");
+                select $"{row.Key} {left}"
+            );
         }
 
         Repository.AssertNone(
@@ -38,7 +43,8 @@ public sealed class LineLengthTests
             let most = allowed.GetValueOrDefault(file.Key)
             where file.Count() > most
             select $"{file.Key} has {file.Count()} lines above {Columns} columns, {most} are allowed: "
-                + string.Join(", ", file));
+                + string.Join(", ", file)
+        );
     }
 
     // A file is identified by its project and its name.

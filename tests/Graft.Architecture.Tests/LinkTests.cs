@@ -8,23 +8,33 @@ public sealed partial class LinkTests
     private static readonly string[] Folders = ["docs", "examples", "src"];
 
     [Fact]
-    public void Every_page_that_is_linked_is_there_with_the_heading_that_is_meant() => Repository.AssertNone(
-        from page in Folders.SelectMany(static folder => Repository.Sources(folder, ".md")).Concat(Directory.EnumerateFiles(Repository.Root, "*.md"))
-        from Match link in Link().Matches(File.ReadAllText(page))
-        let target = link.Groups["target"].Value
-        where !target.Contains("://", StringComparison.Ordinal) && !target.StartsWith("mailto:", StringComparison.Ordinal) && !IsThere(page, target.Split('#'))
-        select $"{Repository.Relative(page)}: {target}");
+    public void Every_page_that_is_linked_is_there_with_the_heading_that_is_meant() =>
+        Repository.AssertNone(
+            from page in Folders
+                .SelectMany(static folder => Repository.Sources(folder, ".md"))
+                .Concat(Directory.EnumerateFiles(Repository.Root, "*.md"))
+            from Match link in Link().Matches(File.ReadAllText(page))
+            let target = link.Groups["target"].Value
+            where
+                !target.Contains("://", StringComparison.Ordinal)
+                && !target.StartsWith("mailto:", StringComparison.Ordinal)
+                && !IsThere(page, target.Split('#'))
+            select $"{Repository.Relative(page)}: {target}"
+        );
 
     private static bool IsThere(string page, string[] target)
     {
-        string path = target[0].Length == 0 ? page : Path.GetFullPath(Path.Combine(Path.GetDirectoryName(page)!, target[0]));
+        string path =
+            target[0].Length == 0 ? page : Path.GetFullPath(Path.Combine(Path.GetDirectoryName(page)!, target[0]));
         return target.Length == 1
             ? Path.Exists(path)
-            : File.Exists(path) && File.ReadLines(path).Any(line => line.StartsWith('#') && AnchorOf(line) == target[1]);
+            : File.Exists(path)
+                && File.ReadLines(path).Any(line => line.StartsWith('#') && AnchorOf(line) == target[1]);
     }
 
     // Derives the anchor from a heading the way that repository hosting sites do.
-    private static string AnchorOf(string heading) => NoPartOfAnchor().Replace(heading.TrimStart('#', ' ').ToLowerInvariant(), "").Replace(' ', '-');
+    private static string AnchorOf(string heading) =>
+        NoPartOfAnchor().Replace(heading.TrimStart('#', ' ').ToLowerInvariant(), "").Replace(' ', '-');
 
     [GeneratedRegex(@"\]\((?<target>[^)\s]+)\)", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex Link();

@@ -27,15 +27,22 @@ public sealed class NativeCallbackTests
             MetadataReader metadata = assembly.GetMetadataReader();
             foreach (MethodDefinition method in metadata.MethodDefinitions.Select(metadata.GetMethodDefinition))
             {
-                if (method.GetCustomAttributes().Any(attribute =>
-                    TypeOf(metadata, metadata.GetCustomAttribute(attribute).Constructor)
-                        == "UnmanagedCallersOnlyAttribute"))
+                if (
+                    method
+                        .GetCustomAttributes()
+                        .Any(attribute =>
+                            TypeOf(metadata, metadata.GetCustomAttribute(attribute).Constructor)
+                            == "UnmanagedCallersOnlyAttribute"
+                        )
+                )
                 {
                     callbacks++;
                     if (!IsGuarded(metadata, assembly.GetMethodBody(method.RelativeVirtualAddress)))
                     {
-                        unguarded.Add($"{TypeOf(metadata, method.GetDeclaringType())}.{metadata.GetString(method.Name)}"
-                            + " must be one try block whose catch (Exception) only calls CallbackGuard");
+                        unguarded.Add(
+                            $"{TypeOf(metadata, method.GetDeclaringType())}.{metadata.GetString(method.Name)}"
+                                + " must be one try block whose catch (Exception) only calls CallbackGuard"
+                        );
                     }
                 }
             }
@@ -46,12 +53,15 @@ public sealed class NativeCallbackTests
     }
 
     [Fact]
-    public void No_delegate_is_passed_to_native_code_where_the_guard_is_not_checked() => Repository.AssertNone(
-        from file in Repository.Sources("src", ".cs")
-        let text = File.ReadAllText(file)
-        where text.Contains("GetFunctionPointerForDelegate", StringComparison.Ordinal)
-            || text.Contains("UnmanagedFunctionPointer", StringComparison.Ordinal)
-        select $"{Repository.Relative(file)}: use an UnmanagedCallersOnly method");
+    public void No_delegate_is_passed_to_native_code_where_the_guard_is_not_checked() =>
+        Repository.AssertNone(
+            from file in Repository.Sources("src", ".cs")
+            let text = File.ReadAllText(file)
+            where
+                text.Contains("GetFunctionPointerForDelegate", StringComparison.Ordinal)
+                || text.Contains("UnmanagedFunctionPointer", StringComparison.Ordinal)
+            select $"{Repository.Relative(file)}: use an UnmanagedCallersOnly method"
+        );
 
     private static bool IsGuarded(MetadataReader metadata, MethodBodyBlock body)
     {
@@ -64,8 +74,10 @@ public sealed class NativeCallbackTests
         }
 
         // Inner regions come first, so the last one is the outermost.
-        if (body.ExceptionRegions is not [.., { Kind: ExceptionRegionKind.Catch } outer]
-            || TypeOf(metadata, outer.CatchType) != "Exception")
+        if (
+            body.ExceptionRegions is not [.., { Kind: ExceptionRegionKind.Catch } outer]
+            || TypeOf(metadata, outer.CatchType) != "Exception"
+        )
         {
             return false;
         }
@@ -74,8 +86,11 @@ public sealed class NativeCallbackTests
         foreach ((int offset, OpCode instruction, int token) in code)
         {
             bool isInHandler = offset >= outer.HandlerOffset && offset < outer.HandlerOffset + outer.HandlerLength;
-            if (isInHandler && instruction == OpCodes.Call
-                && TypeOf(metadata, MetadataTokens.EntityHandle(token)) == "CallbackGuard")
+            if (
+                isInHandler
+                && instruction == OpCodes.Call
+                && TypeOf(metadata, MetadataTokens.EntityHandle(token)) == "CallbackGuard"
+            )
             {
                 callsGuard = true;
             }
@@ -105,7 +120,8 @@ public sealed class NativeCallbackTests
             int offset = reader.Offset;
             int first = reader.ReadByte();
             OpCode code = Instructions[
-                unchecked((short)(first == TwoBytePrefix ? (first << 8) | reader.ReadByte() : first))];
+                unchecked((short)(first == TwoBytePrefix ? (first << 8) | reader.ReadByte() : first))
+            ];
             int token = code.OperandType is OperandType.InlineMethod or OperandType.InlineSwitch
                 ? reader.ReadInt32()
                 : 0;
@@ -125,14 +141,21 @@ public sealed class NativeCallbackTests
     }
 
     // The name of a type, or of the type that declares a method.
-    private static string TypeOf(MetadataReader metadata, EntityHandle handle) => handle.Kind switch
-    {
-        HandleKind.TypeReference => metadata.GetString(metadata.GetTypeReference((TypeReferenceHandle)handle).Name),
-        HandleKind.TypeDefinition => metadata.GetString(metadata.GetTypeDefinition((TypeDefinitionHandle)handle).Name),
-        HandleKind.MemberReference =>
-            TypeOf(metadata, metadata.GetMemberReference((MemberReferenceHandle)handle).Parent),
-        HandleKind.MethodDefinition =>
-            TypeOf(metadata, metadata.GetMethodDefinition((MethodDefinitionHandle)handle).GetDeclaringType()),
-        _ => "",
-    };
+    private static string TypeOf(MetadataReader metadata, EntityHandle handle) =>
+        handle.Kind switch
+        {
+            HandleKind.TypeReference => metadata.GetString(metadata.GetTypeReference((TypeReferenceHandle)handle).Name),
+            HandleKind.TypeDefinition => metadata.GetString(
+                metadata.GetTypeDefinition((TypeDefinitionHandle)handle).Name
+            ),
+            HandleKind.MemberReference => TypeOf(
+                metadata,
+                metadata.GetMemberReference((MemberReferenceHandle)handle).Parent
+            ),
+            HandleKind.MethodDefinition => TypeOf(
+                metadata,
+                metadata.GetMethodDefinition((MethodDefinitionHandle)handle).GetDeclaringType()
+            ),
+            _ => "",
+        };
 }

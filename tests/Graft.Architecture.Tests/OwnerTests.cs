@@ -26,7 +26,8 @@ public sealed class OwnerTests
         Repository.AssertNone(
             from type in large
             where !Whole.Contains(type.Type)
-            select $"{type.Project}: {type.Type} has {type.Fields.Length} fields: {string.Join(", ", type.Fields)}");
+            select $"{type.Project}: {type.Type} has {type.Fields.Length} fields: {string.Join(", ", type.Fields)}"
+        );
     }
 
     private static List<(string Project, string Type, string[] Fields)> ReadTypes(string project)
@@ -37,13 +38,17 @@ public sealed class OwnerTests
     }
 
     private static (string Project, string Type, string[] Fields) Read(
-        string project, MetadataReader metadata, TypeDefinitionHandle handle)
+        string project,
+        MetadataReader metadata,
+        TypeDefinitionHandle handle
+    )
     {
         TypeDefinition type = metadata.GetTypeDefinition(handle);
         IEnumerable<string> fields =
             from each in type.GetFields()
             let field = metadata.GetFieldDefinition(each)
-            where !field.Attributes.HasFlag(FieldAttributes.Static)
+            where
+                !field.Attributes.HasFlag(FieldAttributes.Static)
                 && !IsFunction(metadata.GetBlobReader(field.Signature))
             select metadata.GetString(field.Name);
         return (project, metadata.GetString(type.Name), [.. fields]);

@@ -12,19 +12,33 @@ public sealed class PublicMemberTests
     // The projects that applications reference. All others are inner projects.
     private static readonly string[] Outer =
     [
-        "Graft", "Graft.AspNetCore", "Graft.Client", "Graft.Coordination", "Graft.Data.Core", "Graft.DataProtection",
-        "Graft.EntityFrameworkCore", "Graft.Grpc", "Graft.Server", "Graft.TestServer",
+        "Graft",
+        "Graft.AspNetCore",
+        "Graft.Client",
+        "Graft.Coordination",
+        "Graft.Data.Core",
+        "Graft.DataProtection",
+        "Graft.EntityFrameworkCore",
+        "Graft.Grpc",
+        "Graft.Server",
+        "Graft.TestServer",
     ];
 
     public static TheoryData<string> Inner =>
-        [.. Repository.Projects().Except(Outer, StringComparer.Ordinal)
-            .Where(static inner => File.Exists(NewOf(inner)))];
+        [
+            .. Repository
+                .Projects()
+                .Except(Outer, StringComparer.Ordinal)
+                .Where(static inner => File.Exists(NewOf(inner))),
+        ];
 
     [Theory]
     [MemberData(nameof(Inner))]
     public void An_inner_project_gets_no_new_public_member(string project) =>
-        Repository.AssertNone(File.ReadLines(NewOf(project))
-            .Where(static line => !line.StartsWith('#') && !line.StartsWith(EmbeddedApi, StringComparison.Ordinal)));
+        Repository.AssertNone(
+            File.ReadLines(NewOf(project))
+                .Where(static line => !line.StartsWith('#') && !line.StartsWith(EmbeddedApi, StringComparison.Ordinal))
+        );
 
     private static string NewOf(string project) =>
         Path.Combine(Repository.Root, "src", project, "PublicAPI.Unshipped.txt");

@@ -19,7 +19,8 @@ public sealed class ReadmeTests
         Repository.AssertNone(
             from block in blocks
             where !template.Contains(block, StringComparison.Ordinal)
-            select $"This block of README.md doesn't occur in {Template}:\n{block}");
+            select $"This block of README.md doesn't occur in {Template}:\n{block}"
+        );
     }
 
     private static string Read(string path) =>

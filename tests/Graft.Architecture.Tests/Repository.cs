@@ -20,45 +20,103 @@ internal static class Repository
         ["Graft.Console"] = [],
         ["Graft.Coordination"] = ["Graft", "Graft.Client", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
         ["Graft.DataProtection"] =
-            ["Graft.Coordination", "Graft", "Graft.Client", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
+        [
+            "Graft.Coordination",
+            "Graft",
+            "Graft.Client",
+            "Graft.Network",
+            "Graft.Storage",
+            "Graft.Consensus",
+        ],
         ["Graft.Grpc"] = ["Graft", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
         ["Graft.DatabasePages"] = ["Graft", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
         ["Graft.Programs"] =
         [
-            "Graft.DatabasePages", "Graft.Server", "Graft.Supervisor", "Graft.Archive", "Graft.Console", "Graft.Sqlite",
-            "Graft.Sql", "Graft", "Graft.Network", "Graft.Storage", "Graft.Consensus",
+            "Graft.DatabasePages",
+            "Graft.Server",
+            "Graft.Supervisor",
+            "Graft.Archive",
+            "Graft.Console",
+            "Graft.Sqlite",
+            "Graft.Sql",
+            "Graft",
+            "Graft.Network",
+            "Graft.Storage",
+            "Graft.Consensus",
         ],
         ["Graft.Simulation"] = ["Graft.Storage", "Graft.Consensus"],
         ["Graft.Simulation.Nodes"] =
-            ["Graft.Simulation", "Graft", "Graft.Client", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
+        [
+            "Graft.Simulation",
+            "Graft",
+            "Graft.Client",
+            "Graft.Network",
+            "Graft.Storage",
+            "Graft.Consensus",
+        ],
         ["Graft.Sqlite"] = ["Graft.Sql", "Graft", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
         ["Graft.Server"] =
         [
-            "Graft.Archive", "Graft.Console", "Graft.Sqlite", "Graft.Sql", "Graft", "Graft.Network", "Graft.Storage",
+            "Graft.Archive",
+            "Graft.Console",
+            "Graft.Sqlite",
+            "Graft.Sql",
+            "Graft",
+            "Graft.Network",
+            "Graft.Storage",
             "Graft.Consensus",
         ],
         ["Graft.Supervisor"] = [],
         ["Graft.TestServer"] =
         [
-            "Graft.Server", "Graft.Archive", "Graft.Console", "Graft.Sqlite", "Graft.Sql", "Graft", "Graft.Network",
-            "Graft.Storage", "Graft.Consensus",
+            "Graft.Server",
+            "Graft.Archive",
+            "Graft.Console",
+            "Graft.Sqlite",
+            "Graft.Sql",
+            "Graft",
+            "Graft.Network",
+            "Graft.Storage",
+            "Graft.Consensus",
         ],
         ["Graft.Sql"] = ["Graft.Network", "Graft.Consensus"],
         ["Graft.Data.Core"] = ["Graft.Client", "Graft.Sql", "Graft.Network", "Graft.Consensus"],
         ["Graft.Data"] =
         [
-            "Graft.Data.Core", "Graft.Client", "Graft.Sqlite", "Graft.Sql", "Graft", "Graft.Network", "Graft.Storage",
+            "Graft.Data.Core",
+            "Graft.Client",
+            "Graft.Sqlite",
+            "Graft.Sql",
+            "Graft",
+            "Graft.Network",
+            "Graft.Storage",
             "Graft.Consensus",
         ],
         ["Graft.EntityFrameworkCore"] =
         [
-            "Graft.Data", "Graft.Data.Core", "Graft.Client", "Graft.Sqlite", "Graft.Sql", "Graft", "Graft.Network",
-            "Graft.Storage", "Graft.Consensus",
+            "Graft.Data",
+            "Graft.Data.Core",
+            "Graft.Client",
+            "Graft.Sqlite",
+            "Graft.Sql",
+            "Graft",
+            "Graft.Network",
+            "Graft.Storage",
+            "Graft.Consensus",
         ],
         ["Graft.Cli"] =
         [
-            "Graft.Programs", "Graft.Supervisor", "Graft.Server", "Graft.Archive", "Graft.Client", "Graft.Sqlite",
-            "Graft.Sql", "Graft", "Graft.Network", "Graft.Storage", "Graft.Consensus",
+            "Graft.Programs",
+            "Graft.Supervisor",
+            "Graft.Server",
+            "Graft.Archive",
+            "Graft.Client",
+            "Graft.Sqlite",
+            "Graft.Sql",
+            "Graft",
+            "Graft.Network",
+            "Graft.Storage",
+            "Graft.Consensus",
         ],
     };
 
@@ -70,30 +128,89 @@ internal static class Repository
     {
         ["Graft.Consensus"] =
         [
-            ".", "Log", "Quorums", "Membership", "Durability", "Messages", "Elections", "Reads", "Transfers",
-            "Replication", "Core", "Invariants",
+            ".",
+            "Log",
+            "Quorums",
+            "Membership",
+            "Durability",
+            "Messages",
+            "Elections",
+            "Reads",
+            "Transfers",
+            "Replication",
+            "Core",
+            "Invariants",
         ],
         ["Graft.Storage"] = ["Disks/Systems", "Disks", ".", "Log", "Snapshots", "Restore", "Tools", "Writer"],
         ["Graft.Network"] =
         [
-            ".", "Text", "Vocabulary", "Logins", "Hello", "Seam", "Wire", "Handshake", "Calls", "Snapshots", "Protocol",
-            "Endpoints", "Memory", "Sockets",
+            ".",
+            "Text",
+            "Vocabulary",
+            "Logins",
+            "Hello",
+            "Seam",
+            "Wire",
+            "Handshake",
+            "Calls",
+            "Snapshots",
+            "Protocol",
+            "Endpoints",
+            "Memory",
+            "Sockets",
         ],
         ["Graft"] =
         [
-            ".", "Errors", "Status", "Scheduling", "Telemetry", "Disk", "StateMachines", "Digests", "Entries",
-            "Requests", "State", "Applying", "Groups", "Writes", "Guards", "Runtime", "Network", "Node", "External",
-            "Typed", "Hosting",
+            ".",
+            "Errors",
+            "Status",
+            "Scheduling",
+            "Telemetry",
+            "Disk",
+            "StateMachines",
+            "Digests",
+            "Entries",
+            "Requests",
+            "State",
+            "Applying",
+            "Groups",
+            "Writes",
+            "Guards",
+            "Runtime",
+            "Network",
+            "Node",
+            "External",
+            "Typed",
+            "Hosting",
         ],
         ["Graft.Archive"] =
         [
-            ".", "Names", "Stores", "Buckets", "Objects", "Log", "Bases", "Catalogue", "Restoring", "Sending",
+            ".",
+            "Names",
+            "Stores",
+            "Buckets",
+            "Objects",
+            "Log",
+            "Bases",
+            "Catalogue",
+            "Restoring",
+            "Sending",
         ],
         ["Graft.Client"] = ["."],
         ["Graft.Coordination"] =
         [
-            ".", "Machine", "Locks/State", "Maps/State", "Scheduling/State", "Hosting", "Leading", "Locks", "Maps",
-            "Caching", "Settings", "Scheduling",
+            ".",
+            "Machine",
+            "Locks/State",
+            "Maps/State",
+            "Scheduling/State",
+            "Hosting",
+            "Leading",
+            "Locks",
+            "Maps",
+            "Caching",
+            "Settings",
+            "Scheduling",
         ],
         ["Graft.Data.Core"] = ["Text", "Failures", "Settings", "Values", "Calls", "Results", "."],
         ["Graft.DataProtection"] = ["."],
@@ -101,14 +218,48 @@ internal static class Repository
         ["Graft.Grpc"] = ["Failures", "Serving", "Calling", "."],
         ["Graft.Server"] =
         [
-            "Requests", "Responses", "Telemetry", "Archiving", "Settings", "Memory", "Logins", "Connections",
-            "Database", "Http", "Sessions", "Queue", "Cluster", "Vitals", "Api", "Hrana", "Rpc", "Console", "Waiting",
+            "Requests",
+            "Responses",
+            "Telemetry",
+            "Archiving",
+            "Settings",
+            "Memory",
+            "Logins",
+            "Connections",
+            "Database",
+            "Http",
+            "Sessions",
+            "Queue",
+            "Cluster",
+            "Vitals",
+            "Api",
+            "Hrana",
+            "Rpc",
+            "Console",
+            "Waiting",
             "Hosting",
         ],
         ["Graft.Cli"] =
         [
-            "Text", "Failures", "Output", "Configuration", "Parsing", "Cluster", "Calls", "Logins", "Files",
-            "Rendering", "Archives", "Nodes", "Imports", "Bench", "Diagnosis", "Shell", "Demo", "Verbs", ".",
+            "Text",
+            "Failures",
+            "Output",
+            "Configuration",
+            "Parsing",
+            "Cluster",
+            "Calls",
+            "Logins",
+            "Files",
+            "Rendering",
+            "Archives",
+            "Nodes",
+            "Imports",
+            "Bench",
+            "Diagnosis",
+            "Shell",
+            "Demo",
+            "Verbs",
+            ".",
         ],
         ["Graft.DatabasePages"] = ["Commands", "Catalog", "Files", "Images", "Store", ".", "Writing"],
         ["Graft.Programs"] = ["Forwarding", "Links", "Running", "Commands", "."],
@@ -118,9 +269,32 @@ internal static class Repository
         ["Graft.Sql"] = ["Values", "Syntax", "TimeZones", "Accounts", "Answers", "Commands", "Calls"],
         ["Graft.Sqlite"] =
         [
-            "Files", "Native", "Engines", "Failures", "Vfs", "Schema", "Metering", "Functions", "Connections", "Forks",
-            "Access", "Statements", "Determinism", "RowIds", "Writer", "Proposing", "Exports", "Integrity", "Texts",
-            "Queries", "Snapshots", "Loading", "Upgrades", "Applying", "Transactions", ".",
+            "Files",
+            "Native",
+            "Engines",
+            "Failures",
+            "Vfs",
+            "Schema",
+            "Metering",
+            "Functions",
+            "Connections",
+            "Forks",
+            "Access",
+            "Statements",
+            "Determinism",
+            "RowIds",
+            "Writer",
+            "Proposing",
+            "Exports",
+            "Integrity",
+            "Texts",
+            "Queries",
+            "Snapshots",
+            "Loading",
+            "Upgrades",
+            "Applying",
+            "Transactions",
+            ".",
         ],
     };
 
@@ -135,11 +309,17 @@ internal static class Repository
     /// Returns the namespace of a project's types. Projects that were split off keep their original namespace.
     /// </summary>
     internal static string NamespaceOf(string project) =>
-        project switch { "Graft.Sql" => "Graft.Sqlite", "Graft.Data.Core" => "Graft.Data", _ => project };
+        project switch
+        {
+            "Graft.Sql" => "Graft.Sqlite",
+            "Graft.Data.Core" => "Graft.Data",
+            _ => project,
+        };
 
     /// <summary>Returns the names of the projects under src, ignoring folders without a project file.</summary>
     internal static IEnumerable<string> Projects() =>
-        Directory.EnumerateDirectories(Path.Combine(Root, "src"))
+        Directory
+            .EnumerateDirectories(Path.Combine(Root, "src"))
             .Select(directory => Path.GetFileName(directory))
             .Where(name => File.Exists(Path.Combine(Root, "src", name, $"{name}.csproj")))
             .Order(StringComparer.Ordinal);
@@ -151,7 +331,8 @@ internal static class Repository
     {
         string top = Path.Combine(Root, folder);
         return Directory.Exists(top)
-            ? Directory.EnumerateFiles(top, $"*{ending}", SearchOption.AllDirectories)
+            ? Directory
+                .EnumerateFiles(top, $"*{ending}", SearchOption.AllDirectories)
                 .Where(path => !IsBuildOutput(Path.GetRelativePath(top, path)))
                 .Order(StringComparer.Ordinal)
             : [];
@@ -187,8 +368,7 @@ internal static class Repository
     }
 
     // The test runs from <artifacts>/bin/<project>/<configuration>, so the other projects' output is two levels up.
-    private static string ArtifactsBin() =>
-        Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "..", ".."));
+    private static string ArtifactsBin() => Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "..", ".."));
 
     private static bool IsBuildOutput(string relative) =>
         relative.Split('/', '\\').Any(part => part is "bin" or "obj" or "artifacts");

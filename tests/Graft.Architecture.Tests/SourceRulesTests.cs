@@ -41,9 +41,9 @@ public sealed class SourceRulesTests
         return
         [
             .. from file in files
-               from line in File.ReadAllText(file).Split('\n').Index()
-               where predicate(line.Item)
-               select $"{Repository.Relative(file)}:{line.Index + 1}: {line.Item.Trim()}",
+            from line in File.ReadAllText(file).Split('\n').Index()
+            where predicate(line.Item)
+            select $"{Repository.Relative(file)}:{line.Index + 1}: {line.Item.Trim()}",
         ];
     }
 }

@@ -24,12 +24,17 @@ public sealed partial class TestCommandTests
         string[] documented =
         [
             .. from file in (string[])["CONTRIBUTING.md", "README.md", "test"]
-               from Match match in Documented().Matches(File.ReadAllText(Path.Combine(Repository.Root, file)))
-               select match.Groups["option"].Value,
+            from Match match in Documented().Matches(File.ReadAllText(Path.Combine(Repository.Root, file)))
+            select match.Groups["option"].Value,
         ];
 
         Assert.Contains("--filter-class", documented);
-        foreach (string option in documented.Where(option => option != "--help").Append("--filter-class=X").Append("--report-xunit-trx"))
+        foreach (
+            string option in documented
+                .Where(option => option != "--help")
+                .Append("--filter-class=X")
+                .Append("--report-xunit-trx")
+        )
         {
             (int status, _) = option is "--all" or "--long" ? Run(option) : Run(option, "X");
             Assert.NotEqual(2, status);
@@ -56,7 +61,12 @@ public sealed partial class TestCommandTests
     // With no usable PATH there is no SDK, so even valid arguments exit before building.
     private static (int Status, string[] Errors) Run(params string[] arguments)
     {
-        var start = new ProcessStartInfo("/bin/bash") { RedirectStandardError = true, UseShellExecute = false, WorkingDirectory = Repository.Root };
+        var start = new ProcessStartInfo("/bin/bash")
+        {
+            RedirectStandardError = true,
+            UseShellExecute = false,
+            WorkingDirectory = Repository.Root,
+        };
         start.Environment["PATH"] = "/nonexistent";
         start.ArgumentList.Add("./test");
         foreach (string argument in arguments)

@@ -16,16 +16,17 @@ public sealed partial class TroubleshootingPageTests
         string[] messages =
         [
             .. from row in File.ReadLines(Path.Combine(Repository.Root, "docs", "operations", "troubleshooting.md"))
-               where row.StartsWith("| ", StringComparison.Ordinal)
-               from Match message in Message().Matches(row.Split('|')[1])
-               select message.Groups["text"].Value,
+            where row.StartsWith("| ", StringComparison.Ordinal)
+            from Match message in Message().Matches(row.Split('|')[1])
+            select message.Groups["text"].Value,
         ];
 
         Assert.True(messages.Length > 30, $"Only {messages.Length} messages are explained.");
         Repository.AssertNone(
             from message in messages.Except(OfOthers)
             where !message.Split('…').All(part => sources.Contains(part.Trim(' ', ','), StringComparison.Ordinal))
-            select message);
+            select message
+        );
     }
 
     [GeneratedRegex(@"""\s*\+\s*\$?""", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]

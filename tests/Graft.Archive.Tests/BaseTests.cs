@@ -10,8 +10,14 @@ public sealed class BaseTests : IDisposable
     private readonly MemoryStore _store = new();
 
     public void Dispose() => _store.Dispose();
-    private readonly BaseName _name =
-        BaseName.Create(Sample.Cluster, Sample.Group, Sample.Epoch, EntryId.Of(3, 100), Sample.Noon);
+
+    private readonly BaseName _name = BaseName.Create(
+        Sample.Cluster,
+        Sample.Group,
+        Sample.Epoch,
+        EntryId.Of(3, 100),
+        Sample.Noon
+    );
 
     [Theory]
     [InlineData(0, 1)]
@@ -106,18 +112,20 @@ public sealed class BaseTests : IDisposable
         }
     }
 
-    private BaseUpload Begin(byte[] file) => new(
-        _store,
-        _name,
-        Keys,
-        file.Length,
-        (offset, into) =>
-        {
-            int count = Math.Min(into.Length, file.Length - (int)offset);
-            file.AsSpan((int)offset, count).CopyTo(into);
-            return count;
-        },
-        partBytes: 1000);
+    private BaseUpload Begin(byte[] file) =>
+        new(
+            _store,
+            _name,
+            Keys,
+            file.Length,
+            (offset, into) =>
+            {
+                int count = Math.Min(into.Length, file.Length - (int)offset);
+                file.AsSpan((int)offset, count).CopyTo(into);
+                return count;
+            },
+            partBytes: 1000
+        );
 
     private async Task<IReadOnlyList<ArchivedBase>> FindAsync()
     {

@@ -15,24 +15,27 @@ internal sealed class MemoryStore : IArchiveStore
     internal int PageObjects { get; init; } = 1000;
 
     public Task<PutOutcome> PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellation) =>
-        CallAsync("put", name, () =>
-            _objects.TryAdd(name, content.ToArray()) ? PutOutcome.Stored
+        CallAsync("put", name, () => _objects.TryAdd(name, content.ToArray()) ? PutOutcome.Stored
             : content.Span.SequenceEqual(_objects[name]) ? PutOutcome.Same
             : PutOutcome.Other);
 
-    public Task<ReadOnlyMemory<byte>> ReadAsync(
-        string name, long offset, int count, CancellationToken cancellation) => CallAsync("read", name, () =>
+    public Task<ReadOnlyMemory<byte>> ReadAsync(string name, long offset, int count, CancellationToken cancellation) =>
+        CallAsync("read", name, () =>
             _objects.TryGetValue(name, out byte[]? found)
                 ? (ReadOnlyMemory<byte>)found.Skip((int)offset).Take(count).ToArray()
-                : throw ArchiveException.NotFound(Location, name));
+                : throw ArchiveException.NotFound(Location, name)
+        );
 
     public Task<ObjectPage> ListAsync(string prefix, string after, CancellationToken cancellation) =>
         CallAsync("list", prefix, () =>
         {
             StoredObject[] found =
             [
-                .. _objects.Where(each => each.Key.StartsWith(prefix, StringComparison.Ordinal)
-                        && string.CompareOrdinal(each.Key, after) > 0)
+                .. _objects
+                    .Where(each =>
+                        each.Key.StartsWith(prefix, StringComparison.Ordinal)
+                        && string.CompareOrdinal(each.Key, after) > 0
+                    )
                     .Take(PageObjects + 1)
                     .Select(static each => new StoredObject(each.Key, each.Value.Length)),
             ];
@@ -42,9 +45,7 @@ internal sealed class MemoryStore : IArchiveStore
     public Task DeleteAsync(string name, CancellationToken cancellation) =>
         CallAsync("delete", name, () => _objects.Remove(name));
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 
     private Task<T> CallAsync<T>(string what, string name, Func<T> call)
     {

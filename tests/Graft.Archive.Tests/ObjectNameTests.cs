@@ -4,8 +4,14 @@ namespace Graft.Archive.Tests;
 
 public sealed class ObjectNameTests
 {
-    private static readonly BaseName Base =
-        new(Sample.Cluster, Sample.Group, Sample.Epoch, EntryId.Of(3, 100), Sample.Noon, 0xabc);
+    private static readonly BaseName Base = new(
+        Sample.Cluster,
+        Sample.Group,
+        Sample.Epoch,
+        EntryId.Of(3, 100),
+        Sample.Noon,
+        0xabc
+    );
 
     private static readonly ObjectName[] Names =
     [
@@ -36,8 +42,10 @@ public sealed class ObjectNameTests
     [InlineData("00000000000000C1/tail/20260503T1200000000000-0000000000000007-0000000000000005")]
     [InlineData("00000000000000c1/tail/20261303T1200000000000-0000000000000007-0000000000000005")]
     [InlineData("c1/tail/20260503T1200000000000-7-5")]
-    [InlineData("00000000000000c1/0000000000000001/0000000100000000/log/"
-        + "0000000000000009-0000000000000001-20260503T1200000000000")]
+    [InlineData(
+        "00000000000000c1/0000000000000001/0000000100000000/log/"
+            + "0000000000000009-0000000000000001-20260503T1200000000000"
+    )]
     public void Other_names_are_not_ours(string name) => Assert.Null(ObjectName.Parse(name));
 
     [Fact]
@@ -46,12 +54,16 @@ public sealed class ObjectNameTests
         string[] names =
         [
             .. from index in (ulong[])[1, 9, 10, 255, 256, ulong.MaxValue]
-               let name = new LogName(Sample.Cluster, Sample.Group, Sample.Epoch, new(index), new(index), Sample.Noon)
-               select name.ToString(),
+            let name = new LogName(Sample.Cluster, Sample.Group, Sample.Epoch, new(index), new(index), Sample.Noon)
+            select name.ToString(),
         ];
 
         Assert.Equal(names.Order(StringComparer.Ordinal), names);
-        Assert.True(string.CompareOrdinal(
-            Sample.Tail(9).ToString(), (Sample.Tail(1) with { Time = Sample.Noon.AddTicks(1) }).ToString()) < 0);
+        Assert.True(
+            string.CompareOrdinal(
+                Sample.Tail(9).ToString(),
+                (Sample.Tail(1) with { Time = Sample.Noon.AddTicks(1) }).ToString()
+            ) < 0
+        );
     }
 }

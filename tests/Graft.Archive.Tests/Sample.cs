@@ -30,8 +30,7 @@ internal static class Sample
     internal static StoredEntry NoOp(ulong index, ulong term = 3) =>
         StoredEntry.Born(EntryId.Of(term, index), EntryKind.NoOp, default);
 
-    internal static LogPart Part(params IReadOnlyList<StoredEntry> entries) =>
-        new(Group, Epoch, default, entries);
+    internal static LogPart Part(params IReadOnlyList<StoredEntry> entries) => new(Group, Epoch, default, entries);
 
     /// <summary>Creates a mix of compressible and incompressible bytes.</summary>
     internal static byte[] Bytes(int length, int seed)

@@ -10,8 +10,11 @@ public sealed class AssemblyPreloaderTests
         string?[] loaded = [.. AppDomain.CurrentDomain.GetAssemblies().Select(static each => each.GetName().Name)];
         string[] needed =
         [
-            "Graft.Server", "Microsoft.AspNetCore.Server.Kestrel.Core", "System.IO.Compression",
-            "System.Diagnostics.StackTrace", "System.Reflection.Metadata",
+            "Graft.Server",
+            "Microsoft.AspNetCore.Server.Kestrel.Core",
+            "System.IO.Compression",
+            "System.Diagnostics.StackTrace",
+            "System.Reflection.Metadata",
         ];
         Assert.Empty(needed.Except(loaded));
     }

@@ -20,26 +20,32 @@ public sealed class CommandsPageTests
     [Fact]
     public void The_command_reference_is_up_to_date()
     {
-        string page = string.Join("\n", [
-            "# Commands",
-            "",
-            "This is what `graft help COMMAND` prints, on one page. `graft help TOPIC` prints other pages of this manual, and",
-            "`graft help topics` lists them.",
-            "",
-            .. VerbGroup.All.SelectMany(GroupList),
-            "## For every command",
-            "",
-            .. List(Rows(Root)),
-            "",
-            "Where a command has `--dry-run`, it prints what would be done, and changes nothing. `-y` or `--yes` doesn't ask.",
-            "",
-            "Many of these can also be set by [a variable or a file](environment.md). Results go to the standard output, everything",
-            "else to the error output. The [exit code](exit-codes.md) says how the command has ended.",
-            "",
-            .. VerbGroup.All.SelectMany(Verbs).SelectMany(verb => Section(verb, verb.Name, "##")),
-        ]);
+        string page = string.Join(
+            "\n",
+            [
+                "# Commands",
+                "",
+                "This is what `graft help COMMAND` prints, on one page. `graft help TOPIC` prints other pages of this manual, and",
+                "`graft help topics` lists them.",
+                "",
+                .. VerbGroup.All.SelectMany(GroupList),
+                "## For every command",
+                "",
+                .. List(Rows(Root)),
+                "",
+                "Where a command has `--dry-run`, it prints what would be done, and changes nothing. `-y` or `--yes` doesn't ask.",
+                "",
+                "Many of these can also be set by [a variable or a file](environment.md). Results go to the standard output, everything",
+                "else to the error output. The [exit code](exit-codes.md) says how the command has ended.",
+                "",
+                .. VerbGroup.All.SelectMany(Verbs).SelectMany(verb => Section(verb, verb.Name, "##")),
+            ]
+        );
         string path = Path.Combine(SourceTree.Root, "docs", "reference", "commands.md");
-        if (Environment.GetEnvironmentVariable("GRAFT_REWRITE") == "1" && (!File.Exists(path) || File.ReadAllText(path) != page))
+        if (
+            Environment.GetEnvironmentVariable("GRAFT_REWRITE") == "1"
+            && (!File.Exists(path) || File.ReadAllText(path) != page)
+        )
         {
             // Fail, so that a rewrite cannot be mistaken for a passing run.
             File.WriteAllText(path, page);
@@ -49,13 +55,14 @@ public sealed class CommandsPageTests
         Assert.Equal(page, File.ReadAllText(path), ignoreLineEndingDifferences: true);
     }
 
-    private static IEnumerable<GraftVerb> Verbs(string group) => Root.Subcommands.OfType<GraftVerb>().Where(verb => verb.Group == group);
+    private static IEnumerable<GraftVerb> Verbs(string group) =>
+        Root.Subcommands.OfType<GraftVerb>().Where(verb => verb.Group == group);
 
     private static IEnumerable<string> GroupList(string group) =>
-    [
-        $"**{group.Replace(" commands", "", StringComparison.Ordinal)}:** {string.Join(" · ", Verbs(group).Select(static verb => $"[{verb.Name}](#{verb.Name})"))}",
-        "",
-    ];
+        [
+            $"**{group.Replace(" commands", "", StringComparison.Ordinal)}:** {string.Join(" · ", Verbs(group).Select(static verb => $"[{verb.Name}](#{verb.Name})"))}",
+            "",
+        ];
 
     private IEnumerable<string> Section(Command command, string path, string heading)
     {
@@ -106,7 +113,10 @@ public sealed class CommandsPageTests
             yield return $"- {string.Join(", ", place)}: as for [{place.Key}](#{place.Key.Replace(' ', '-')})";
         }
 
-        string[] known = [.. Known.Intersect(Shown(command).Select(static option => option.Name)).Select(static name => $"`{name}`")];
+        string[] known =
+        [
+            .. Known.Intersect(Shown(command).Select(static option => option.Name)).Select(static name => $"`{name}`"),
+        ];
         if (known.Length > 0)
         {
             yield return $"- {string.Join(", ", known)}";
@@ -115,14 +125,21 @@ public sealed class CommandsPageTests
 
     private static IEnumerable<Option> Shown(Command command) => command.Options.Where(static option => !option.Hidden);
 
-    private static string NameOf(Argument argument) => argument.Arity.MinimumNumberOfValues > 0 ? $"`<{argument.Name}>`" : $"`[{argument.Name}]`";
+    private static string NameOf(Argument argument) =>
+        argument.Arity.MinimumNumberOfValues > 0 ? $"`<{argument.Name}>`" : $"`[{argument.Name}]`";
 
     private static IEnumerable<(string Name, string Description)> Rows(Command command) =>
         Shown(command).Where(static option => !Known.Contains(option.Name)).Select(RowOf);
 
     private static (string Name, string Description) RowOf(Option option)
     {
-        string names = string.Join(", ", option.Aliases.Where(static alias => alias.Length == 2).Append(option.Name).Select(static name => $"`{name}`"));
+        string names = string.Join(
+            ", ",
+            option
+                .Aliases.Where(static alias => alias.Length == 2)
+                .Append(option.Name)
+                .Select(static name => $"`{name}`")
+        );
         return (option.HelpName is { } value ? $"{names} `{value}`" : names, option.Description!);
     }
 
@@ -131,5 +148,8 @@ public sealed class CommandsPageTests
 
     // Escapes characters that Markdown would read as a tag, a cell boundary or emphasis.
     private static string Text(string plain) =>
-        plain.Replace("<", "\\<", StringComparison.Ordinal).Replace("|", "\\|", StringComparison.Ordinal).Replace("*", "\\*", StringComparison.Ordinal);
+        plain
+            .Replace("<", "\\<", StringComparison.Ordinal)
+            .Replace("|", "\\|", StringComparison.Ordinal)
+            .Replace("*", "\\*", StringComparison.Ordinal);
 }

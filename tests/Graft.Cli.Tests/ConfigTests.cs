@@ -16,7 +16,11 @@ public sealed class ConfigTests : IDisposable
     [InlineData("\n\ntls: maybe", "f.yml:3: tls: expected true or false, found 'maybe'")]
     [InlineData("token: abc", "a secret can't stand in a configuration file; name its own file there: 'token-file'")]
     [InlineData("timeouts:\n  election: soon", "f.yml:2: timeouts.election: expected milliseconds, found 'soon'")]
-    [InlineData("timeouts:\n  electoin: 5", "there is no setting 'timeouts.electoin'", "did you mean: timeouts.election")]
+    [InlineData(
+        "timeouts:\n  electoin: 5",
+        "there is no setting 'timeouts.electoin'",
+        "did you mean: timeouts.election"
+    )]
     [InlineData("contexts: prod", "contexts: expected indented lines below it")]
     [InlineData("contexts:\n  prod:\n    output: json", "f.yml:3: there is no setting 'output'")]
     [InlineData("- a\n- b", "expected lines such as 'timeout: 5s'")]
@@ -28,7 +32,9 @@ public sealed class ConfigTests : IDisposable
 
         Assert.Equal(FailureCode.Usage, refused.Code);
         Assert.StartsWith("f.yml:", refused.Message, StringComparison.Ordinal);
-        Assert.All(expected, part => Assert.Contains(part, $"{refused.Message}\n{string.Join('\n', refused.Facts)}", StringComparison.Ordinal));
+        Assert.All(expected, part =>
+            Assert.Contains(part, $"{refused.Message}\n{string.Join('\n', refused.Facts)}", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -48,28 +54,54 @@ public sealed class ConfigTests : IDisposable
     {
         Write("timeout: 7s\noutput: csv\n");
 
-        Assert.Equal("key,value,source\r\ntimeout,7s,~/.config/graft/config.yml:1\r\n", Lines(await RunAsync(0, [], "config", "explain"), "timeout"));
-        Assert.Equal("key,value,source\r\ntimeout,8s,GRAFT_TIMEOUT\r\n", Lines(await RunAsync(0, [("GRAFT_TIMEOUT", "8s")], "config", "explain"), "timeout"));
-        Assert.Equal("key,value,source\r\ntimeout,9s,--timeout\r\n", Lines(await RunAsync(0, [("GRAFT_TIMEOUT", "8s")], "config", "explain", "--timeout", "9s"), "timeout"));
-        Assert.Equal("key,value,source\r\ntimeout,5s,default\r\n", Lines(await RunAsync(0, [("GRAFT_CONFIG", "none")], "config", "explain", "--csv"), "timeout"));
+        Assert.Equal(
+            "key,value,source\r\ntimeout,7s,~/.config/graft/config.yml:1\r\n",
+            Lines(await RunAsync(0, [], "config", "explain"), "timeout")
+        );
+        Assert.Equal(
+            "key,value,source\r\ntimeout,8s,GRAFT_TIMEOUT\r\n",
+            Lines(await RunAsync(0, [("GRAFT_TIMEOUT", "8s")], "config", "explain"), "timeout")
+        );
+        Assert.Equal(
+            "key,value,source\r\ntimeout,9s,--timeout\r\n",
+            Lines(await RunAsync(0, [("GRAFT_TIMEOUT", "8s")], "config", "explain", "--timeout", "9s"), "timeout")
+        );
+        Assert.Equal(
+            "key,value,source\r\ntimeout,5s,default\r\n",
+            Lines(await RunAsync(0, [("GRAFT_CONFIG", "none")], "config", "explain", "--csv"), "timeout")
+        );
     }
 
     [Fact]
     public async Task An_invalid_value_is_reported_with_its_line()
     {
         Write("# mine\ntimeout: soon\n");
-        Assert.Contains("~/.config/graft/config.yml:2: expected a time", (await RunAsync(2, [], "status")).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "~/.config/graft/config.yml:2: expected a time",
+            (await RunAsync(2, [], "status")).Error,
+            StringComparison.Ordinal
+        );
 
         string other = Path.Join(_home, "other.yml");
         await File.WriteAllTextAsync(other, "cluster: nowhere\n", TestContext.Current.CancellationToken);
-        Assert.Contains("~/other.yml:1: expected <host>:<port>", (await RunAsync(2, [], "status", "--config", other)).Error, StringComparison.Ordinal);
-        Assert.Contains("can't be read", (await RunAsync(2, [], "status", "--config", other + "x")).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "~/other.yml:1: expected <host>:<port>",
+            (await RunAsync(2, [], "status", "--config", other)).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "can't be read",
+            (await RunAsync(2, [], "status", "--config", other + "x")).Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task A_context_ties_its_credentials_to_its_cluster()
     {
-        Write("context: prod\nuser: everybody\ncontexts:\n  prod:\n    cluster: 10.0.0.1:8080,10.0.0.2:8080\n    user: ada\n  test:\n    cluster: 10.9.0.1:8080\n");
+        Write(
+            "context: prod\nuser: everybody\ncontexts:\n  prod:\n    cluster: 10.0.0.1:8080,10.0.0.2:8080\n    user: ada\n  test:\n    cluster: 10.9.0.1:8080\n"
+        );
 
         Assert.Equal(("10.0.0.1:8080,10.0.0.2:8080", "ada"), Whom());
         Assert.Equal(("10.9.0.1:8080", null), Whom([], "--context", "test"));
@@ -82,8 +114,15 @@ public sealed class ConfigTests : IDisposable
         Assert.Equal("ada", Whom([], "-c", "10.0.0.3:8080", "--context", "prod").User);
 
         // A command-line flag takes precedence over environment variables.
-        Assert.Equal(("10.9.0.1:8080", null), Whom([("GRAFT_CLUSTER", "10.0.0.1:8080"), ("GRAFT_USER", "eve")], "--context", "test"));
-        Assert.Contains("there is no context 'prd'", (await RunAsync(2, [], "status", "--context", "prd")).Error, StringComparison.Ordinal);
+        Assert.Equal(
+            ("10.9.0.1:8080", null),
+            Whom([("GRAFT_CLUSTER", "10.0.0.1:8080"), ("GRAFT_USER", "eve")], "--context", "test")
+        );
+        Assert.Contains(
+            "there is no context 'prd'",
+            (await RunAsync(2, [], "status", "--context", "prd")).Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -122,10 +161,19 @@ public sealed class ConfigTests : IDisposable
             context: prod
 
             """,
-            await File.ReadAllTextAsync(UserFile, TestContext.Current.CancellationToken));
+            await File.ReadAllTextAsync(UserFile, TestContext.Current.CancellationToken)
+        );
         Assert.Contains("prod *", (await RunAsync(0, [], "config", "use-context")).Out, StringComparison.Ordinal);
-        Assert.Contains("contexts: prod, test", (await RunAsync(2, [], "config", "use-context", "prd")).Error, StringComparison.Ordinal);
-        Assert.Contains("expected what to save", (await RunAsync(2, [], "config", "set-context", "x")).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "contexts: prod, test",
+            (await RunAsync(2, [], "config", "use-context", "prd")).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "expected what to save",
+            (await RunAsync(2, [], "config", "set-context", "x")).Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -138,7 +186,11 @@ public sealed class ConfigTests : IDisposable
     [InlineData("[::1]:8080")]
     public void Whatever_is_saved_is_read_back(string value)
     {
-        string text = ContextEditor.Set(ContextEditor.Set("", "a", [new("user", "old")]), "a", [new("user", value), new("cluster", value)]);
+        string text = ContextEditor.Set(
+            ContextEditor.Set("", "a", [new("user", "old")]),
+            "a",
+            [new("user", value), new("cluster", value)]
+        );
 
         ConfigFile file = ConfigFile.Parse(text, "f.yml");
 
@@ -149,9 +201,21 @@ public sealed class ConfigTests : IDisposable
     [Fact]
     public async Task A_secret_is_never_shown()
     {
-        foreach (string[] typed in new string[][] { ["config", "explain"], ["config", "explain", "token"], ["config", "explain", "--json"], ["config", "show"] })
+        foreach (
+            string[] typed in new string[][]
+            {
+                ["config", "explain"],
+                ["config", "explain", "token"],
+                ["config", "explain", "--json"],
+                ["config", "show"],
+            }
+        )
         {
-            Assert.DoesNotContain("hush", (await RunAsync(0, [("GRAFT_TOKEN", "hush"), ("GRAFT_PASSWORD", "hush")], typed)).Out, StringComparison.Ordinal);
+            Assert.DoesNotContain(
+                "hush",
+                (await RunAsync(0, [("GRAFT_TOKEN", "hush"), ("GRAFT_PASSWORD", "hush")], typed)).Out,
+                StringComparison.Ordinal
+            );
         }
     }
 
@@ -166,24 +230,47 @@ public sealed class ConfigTests : IDisposable
         string text = await File.ReadAllTextAsync(Path.Join(place, "graft.yml"), TestContext.Current.CancellationToken);
         Dictionary<string, FoundSetting> values = ConfigFile.Parse(text, "graft.yml").Values;
         Assert.Equal(["secret-file", "ca", "cert", "key"], values.Keys);
-        Assert.All(text.Split('\n').Where(static line => line.StartsWith('#')), static line => Assert.InRange(line.Length, 0, 80));
+        Assert.All(text.Split('\n').Where(static line => line.StartsWith('#')), static line =>
+            Assert.InRange(line.Length, 0, 80)
+        );
 
         // Paths are absolute, because relative ones would be resolved against each command's working directory.
         Assert.Equal(
-            [Path.Join(place, "secret"), Path.Join(place, "ca.pem"), Path.Join(place, "node.pem"), Path.Join(place, "node-key.pem")],
-            values.Values.Select(static each => each.Value));
+            [
+                Path.Join(place, "secret"),
+                Path.Join(place, "ca.pem"),
+                Path.Join(place, "node.pem"),
+                Path.Join(place, "node-key.pem"),
+            ],
+            values.Values.Select(static each => each.Value)
+        );
         Assert.StartsWith("# What a node goes by", dry.Out, StringComparison.Ordinal);
 
         // Each commented-out line must be a valid setting.
-        string all = string.Join('\n', text.Split('\n').Where(static line => line.StartsWith('#') && !line.StartsWith("# ", StringComparison.Ordinal)).Select(static line => line[1..]));
-        Assert.Equal(SettingCatalog.All.Count(static setting => setting.Use.HasFlag(SettingUse.Nodes)) - 4, ConfigFile.Parse(all, "graft.yml").Values.Count);
+        string all = string.Join(
+            '\n',
+            text.Split('\n')
+                .Where(static line => line.StartsWith('#') && !line.StartsWith("# ", StringComparison.Ordinal))
+                .Select(static line => line[1..])
+        );
+        Assert.Equal(
+            SettingCatalog.All.Count(static setting => setting.Use.HasFlag(SettingUse.Nodes)) - 4,
+            ConfigFile.Parse(all, "graft.yml").Values.Count
+        );
 
         string secret = await File.ReadAllTextAsync(Path.Join(place, "secret"), TestContext.Current.CancellationToken);
         Assert.Contains("already", (await RunAsync(6, [], "init", place)).Error, StringComparison.Ordinal);
         await RunAsync(0, [], "init", place, "--secret", "--cert", "db2.example", "--force");
-        Assert.Equal(secret, await File.ReadAllTextAsync(Path.Join(place, "secret"), TestContext.Current.CancellationToken));
+        Assert.Equal(
+            secret,
+            await File.ReadAllTextAsync(Path.Join(place, "secret"), TestContext.Current.CancellationToken)
+        );
         File.Delete(Path.Join(place, "ca-key.pem"));
-        Assert.Contains("only one is there", (await RunAsync(6, [], "init", place, "--cert", "x", "--force")).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "only one is there",
+            (await RunAsync(6, [], "init", place, "--cert", "x", "--force")).Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -212,30 +299,68 @@ public sealed class ConfigTests : IDisposable
         }
 
         // A copy from another machine may have these permissions.
-        File.SetUnixFileMode(Path.Join(place, "secret"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.OtherRead);
-        Assert.Contains("now only you can", (await RunAsync(0, [], "init", place, "--secret", "--force")).Error, StringComparison.Ordinal);
+        File.SetUnixFileMode(
+            Path.Join(place, "secret"),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.OtherRead
+        );
+        Assert.Contains(
+            "now only you can",
+            (await RunAsync(0, [], "init", place, "--secret", "--force")).Error,
+            StringComparison.Ordinal
+        );
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Path.Join(place, "secret")));
 
         File.Delete(Path.Join(place, "secret"));
         File.CreateSymbolicLink(Path.Join(place, "secret"), elsewhere);
-        Assert.Contains("is a link", (await RunAsync(6, [], "init", place, "--secret", "--force")).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "is a link",
+            (await RunAsync(6, [], "init", place, "--secret", "--force")).Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void A_node_uses_environment_variables_unless_flags_override_them()
     {
-        ServerOptions start = Start([("GRAFT_LISTEN", "127.0.0.1:9001"), ("GRAFT_DATA", "d"), ("GRAFT_NODE_NAME", "n7"), ("GRAFT_ELECTION_TIMEOUT", "300ms"), ("GRAFT_ALLOW_ANONYMOUS", "1")]);
-        Assert.Equal(("127.0.0.1:9001", "d", "n7", 300.0, true), (start.Listen.ToString(), start.DataDirectory, start.Name, StartTests.NodeOf(start).ElectionTimeout.TotalMilliseconds, start.AllowAnonymousBeyondLoopback));
+        ServerOptions start = Start([
+            ("GRAFT_LISTEN", "127.0.0.1:9001"),
+            ("GRAFT_DATA", "d"),
+            ("GRAFT_NODE_NAME", "n7"),
+            ("GRAFT_ELECTION_TIMEOUT", "300ms"),
+            ("GRAFT_ALLOW_ANONYMOUS", "1"),
+        ]);
+        Assert.Equal(
+            ("127.0.0.1:9001", "d", "n7", 300.0, true),
+            (
+                start.Listen.ToString(),
+                start.DataDirectory,
+                start.Name,
+                StartTests.NodeOf(start).ElectionTimeout.TotalMilliseconds,
+                start.AllowAnonymousBeyondLoopback
+            )
+        );
 
-        start = Start([("GRAFT_LISTEN", "127.0.0.1:9001"), ("GRAFT_DATA", "d"), ("GRAFT_ALLOW_ANONYMOUS", "1")], "127.0.0.1:9002", "--data", "e", "--allow-anonymous", "false");
-        Assert.Equal(("127.0.0.1:9002", "e", false), (start.Listen.ToString(), start.DataDirectory, start.AllowAnonymousBeyondLoopback));
+        start = Start(
+            [("GRAFT_LISTEN", "127.0.0.1:9001"), ("GRAFT_DATA", "d"), ("GRAFT_ALLOW_ANONYMOUS", "1")],
+            "127.0.0.1:9002",
+            "--data",
+            "e",
+            "--allow-anonymous",
+            "false"
+        );
+        Assert.Equal(
+            ("127.0.0.1:9002", "e", false),
+            (start.Listen.ToString(), start.DataDirectory, start.AllowAnonymousBeyondLoopback)
+        );
     }
 
     private ServerOptions Start((string, string)[] variables, params string[] typed)
     {
         var globals = new Globals();
         Terminal terminal = New(variables).Terminal;
-        return StartVerb.Read(new Invocation(GraftTree.Build(globals, terminal).Parse(["start", .. typed]), globals, terminal)).Server;
+        return StartVerb
+            .Read(new Invocation(GraftTree.Build(globals, terminal).Parse(["start", .. typed]), globals, terminal))
+            .Server;
     }
 
     private (string? Cluster, string? User) Whom((string, string)[]? variables = null, params string[] typed)
@@ -248,7 +373,12 @@ public sealed class ConfigTests : IDisposable
     {
         var globals = new Globals();
         Terminal terminal = New(variables).Terminal;
-        return Settings.Of(GraftTree.Build(globals, terminal).Parse(["status", .. typed]), globals, terminal, SettingUse.Commands);
+        return Settings.Of(
+            GraftTree.Build(globals, terminal).Parse(["status", .. typed]),
+            globals,
+            terminal,
+            SettingUse.Commands
+        );
     }
 
     private TestTerminal New((string Name, string Value)[] variables)
@@ -262,7 +392,8 @@ public sealed class ConfigTests : IDisposable
         return graft;
     }
 
-    private Task<TestTerminal> RunAsync(int code, (string, string)[] variables, params string[] typed) => New(variables).ExpectAsync(code, typed);
+    private Task<TestTerminal> RunAsync(int code, (string, string)[] variables, params string[] typed) =>
+        New(variables).ExpectAsync(code, typed);
 
     private void Write(string text)
     {
@@ -271,5 +402,13 @@ public sealed class ConfigTests : IDisposable
     }
 
     private static string Lines(TestTerminal graft, string key) =>
-        string.Concat(graft.Out.Split("\r\n").Where(line => line.StartsWith("key,value", StringComparison.Ordinal) || line.StartsWith($"{key},", StringComparison.Ordinal)).Select(static line => $"{line}\r\n"));
+        string.Concat(
+            graft
+                .Out.Split("\r\n")
+                .Where(line =>
+                    line.StartsWith("key,value", StringComparison.Ordinal)
+                    || line.StartsWith($"{key},", StringComparison.Ordinal)
+                )
+                .Select(static line => $"{line}\r\n")
+        );
 }

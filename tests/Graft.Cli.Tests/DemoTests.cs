@@ -15,9 +15,15 @@ public sealed class DemoTests
 
         Assert.Equal(["n1 leads (term 1)"], watch.Observe(Noon, View(1, 1)));
         Assert.Empty(watch.Observe(Noon.AddMilliseconds(100), View(1, 1)));
-        Assert.Equal(["n1 doesn't answer as leader any more; the others elect one"], watch.Observe(Noon.AddMilliseconds(200), null));
+        Assert.Equal(
+            ["n1 doesn't answer as leader any more; the others elect one"],
+            watch.Observe(Noon.AddMilliseconds(200), null)
+        );
         Assert.Empty(watch.Observe(Noon.AddMilliseconds(300), null));
-        Assert.Equal(["n3 leads (term 2; nobody led for about 348 ms)"], watch.Observe(Noon.AddMilliseconds(448), View(3, 2)));
+        Assert.Equal(
+            ["n3 leads (term 2; nobody led for about 348 ms)"],
+            watch.Observe(Noon.AddMilliseconds(448), View(3, 2))
+        );
         Assert.Equal(new NodeId(3), watch.Leader);
     }
 
@@ -27,10 +33,16 @@ public sealed class DemoTests
         var watch = new ClusterChanges(id => id.ToString());
         _ = watch.Observe(Noon, View(1, 1)).Count();
 
-        Assert.Equal(["n2 doesn't answer (DEGRADED  2/3 voters up, can lose 0)"], watch.Observe(Noon, View(1, 1, down: 2)));
+        Assert.Equal(
+            ["n2 doesn't answer (DEGRADED  2/3 voters up, can lose 0)"],
+            watch.Observe(Noon, View(1, 1, down: 2))
+        );
         Assert.Empty(watch.Observe(Noon, View(1, 1, down: 2)));
         Assert.Empty(watch.Observe(Noon, View(1, 1, lag: 5)));
-        Assert.Equal(["n2 is back and has caught up (HEALTHY  3/3 voters up, can lose 1)"], watch.Observe(Noon, View(1, 1)));
+        Assert.Equal(
+            ["n2 is back and has caught up (HEALTHY  3/3 voters up, can lose 1)"],
+            watch.Observe(Noon, View(1, 1))
+        );
     }
 
     [Fact]
@@ -42,14 +54,20 @@ public sealed class DemoTests
         watch.Await("n2");
 
         Assert.Empty(watch.Observe(Noon, View(1, 1, lag: 5)));
-        Assert.Equal(["n2 is back and has caught up (HEALTHY  3/3 voters up, can lose 1)"], watch.Observe(Noon, View(1, 1)));
+        Assert.Equal(
+            ["n2 is back and has caught up (HEALTHY  3/3 voters up, can lose 1)"],
+            watch.Observe(Noon, View(1, 1))
+        );
         Assert.Empty(watch.Observe(Noon, View(1, 1)));
     }
 
     [Fact]
     public void The_load_summary_shows_rate_failures_and_latency()
     {
-        Assert.Equal("load: 48 writes/s, 1 rejected, 2 unknown, slowest 348 ms", DemoLoad.Line(240, 1, 2, TimeSpan.FromMilliseconds(348), TimeSpan.FromSeconds(5)));
+        Assert.Equal(
+            "load: 48 writes/s, 1 rejected, 2 unknown, slowest 348 ms",
+            DemoLoad.Line(240, 1, 2, TimeSpan.FromMilliseconds(348), TimeSpan.FromSeconds(5))
+        );
     }
 
     [Theory]
@@ -66,17 +84,27 @@ public sealed class DemoTests
         Membership membership = Membership.Of(1, 2, 3);
         ImmutableArray<MemberView> members =
         [
-            .. membership.Members.ToArray().Select(member => new MemberView
-            {
-                Member = member,
-                Address = "",
-                Phase = CatchUpPhase.CaughtUp,
-                Match = new LogIndex(10),
-                Lag = member.Id.Value == 2 ? lag : 0,
-                SilentFor = TimeSpan.FromMilliseconds(member.Id.Value == down ? 900 : 5),
-                IsReachable = member.Id.Value != down,
-            }),
+            .. membership
+                .Members.ToArray()
+                .Select(member => new MemberView
+                {
+                    Member = member,
+                    Address = "",
+                    Phase = CatchUpPhase.CaughtUp,
+                    Match = new LogIndex(10),
+                    Lag = member.Id.Value == 2 ? lag : 0,
+                    SilentFor = TimeSpan.FromMilliseconds(member.Id.Value == down ? 900 : 5),
+                    IsReachable = member.Id.Value != down,
+                }),
         ];
-        return new MembersView(new NodeId(leader), new Term(term), new LogIndex(1), new LogIndex(10), membership, IsChanging: false, members);
+        return new MembersView(
+            new NodeId(leader),
+            new Term(term),
+            new LogIndex(1),
+            new LogIndex(10),
+            membership,
+            IsChanging: false,
+            members
+        );
     }
 }

@@ -22,12 +22,14 @@ public sealed class ExtremeFileTests : IDisposable
                     ["§", "a\n§", "a;b\n§;1", "sep=;\r§", "a,b\n1,§\n"],
                     ["a,", "c№;", ",", "\"§\"", "\"", "\r", "\n", "¤\n", "¤,¤\n", " ", "9", "\t", "\uFEFF", "\0"],
                     ["¤", "", "a", "1,5"],
-                    5_000)
+                    5_000
+                )
                 : draws.Draw(
                     ["{\"a\":§}", "[{\"a\":§}]", "{§\"z\":1}", "§"],
                     ["[§]", "{\"a\":§}", "\"c№\":¤,", "{\"c№\":¤}\n", "\"\\ud800\":1,", "9"],
                     ["¤", "", "\"\\ud800\"", "null"],
-                    5_000);
+                    5_000
+                );
 
             Exception? thrown = Record.Exception(() => Read(text, isCsv));
 
@@ -49,8 +51,9 @@ public sealed class ExtremeFileTests : IDisposable
     {
         Assert.Equal("a_2000", Read($"{Nest("a,", 1_999)}a\n", isCsv: true).Columns[^1]);
         Assert.Throws<FailureException>(() => Read($"{Nest("a,", 2_000)}a\n", isCsv: true));
-        Assert.Throws<FormatException>(
-            () => new CsvReader(new StringReader(new string(',', CsvReader.CellsMax)), new CsvShape(',')).Read());
+        Assert.Throws<FormatException>(() =>
+            new CsvReader(new StringReader(new string(',', CsvReader.CellsMax)), new CsvShape(',')).Read()
+        );
     }
 
     [Fact]
@@ -60,7 +63,11 @@ public sealed class ExtremeFileTests : IDisposable
         await File.WriteAllTextAsync(_path, $".read {_path}\n", TestContext.Current.CancellationToken);
 
         TestTerminal shell = await new TestTerminal { Input = $".read {_path}\n" }.ExpectAsync(
-            (int)FailureCode.Refused, "sql", "-c", server.Peer);
+            (int)FailureCode.Refused,
+            "sql",
+            "-c",
+            server.Peer
+        );
 
         Assert.Contains(".read is nested more than 25 deep", shell.Talk, StringComparison.Ordinal);
     }

@@ -14,12 +14,23 @@ public sealed class FailureTests
     private const string NotUnderstood = "the node doesn't understand this version of graft";
 
     private static readonly string[] Names = ["ann", "bob", "eve"];
-    private static readonly GroupInfo Seen = new(new Term(7), null, new LogIndex(4217), new LogIndex(3), Membership.Of(1, 2, 3), []);
+    private static readonly GroupInfo Seen = new(
+        new Term(7),
+        null,
+        new LogIndex(4217),
+        new LogIndex(3),
+        Membership.Of(1, 2, 3),
+        []
+    );
 
     [Fact]
     public void Without_a_quorum_nothing_was_applied_and_it_may_be_tried_again()
     {
-        Failure failure = Map(new RejectedException(RejectReason.NoLeader, "It wasn't taken. n1 says much."), CallKind.Write, Around(2));
+        Failure failure = Map(
+            new RejectedException(RejectReason.NoLeader, "It wasn't taken. n1 says much."),
+            CallKind.Write,
+            Around(2)
+        );
 
         Assert.Equal(
             """
@@ -31,16 +42,23 @@ public sealed class FailureTests
               try: graft status -c 127.0.0.1:8081
 
             """,
-            FailureText.ForPeople(failure));
+            FailureText.ForPeople(failure)
+        );
         Assert.Equal(
-            """{"error":{"code":"no-quorum","message":"no leader is available right now","outcome":"not-applied","retryable":true,"facts":["1 of 3 voters can be reached, and 2 are needed","no answer from ann (127.0.0.1:8080), eve (127.0.0.1:8082)","see whether they run, also at another address: graft help no-quorum"],"hints":["graft status -c 127.0.0.1:8081"]}}""" + "\n",
-            FailureText.ForScripts(failure));
+            """{"error":{"code":"no-quorum","message":"no leader is available right now","outcome":"not-applied","retryable":true,"facts":["1 of 3 voters can be reached, and 2 are needed","no answer from ann (127.0.0.1:8080), eve (127.0.0.1:8082)","see whether they run, also at another address: graft help no-quorum"],"hints":["graft status -c 127.0.0.1:8081"]}}"""
+                + "\n",
+            FailureText.ForScripts(failure)
+        );
     }
 
     [Fact]
     public void A_failed_election_among_reachable_voters_is_explained_by_name()
     {
-        Failure failure = Map(new RejectedException(RejectReason.NoLeader, "It wasn't taken. n3 has no connection to n2."), CallKind.Write, Around(1, 2, 3));
+        Failure failure = Map(
+            new RejectedException(RejectReason.NoLeader, "It wasn't taken. n3 has no connection to n2."),
+            CallKind.Write,
+            Around(1, 2, 3)
+        );
 
         Assert.Equal(["3 of 3 voters can be reached, and 2 are needed", "eve has no connection to bob"], failure.Facts);
         Assert.Equal(["graft doctor -c 127.0.0.1:8081"], failure.Hints);
@@ -59,8 +77,19 @@ public sealed class FailureTests
     [Fact]
     public void A_disconnect_during_a_plaintext_handshake_suggests_TLS()
     {
-        Failure hungUp = Map(new ReadFailedException(RejectReason.TimedOut, "In vain. 10.0.0.1:8080 ended the connection during the hello."), CallKind.Read, null);
-        Failure refused = Map(new ReadFailedException(RejectReason.TimedOut, "In vain. Connection refused."), CallKind.Read, null);
+        Failure hungUp = Map(
+            new ReadFailedException(
+                RejectReason.TimedOut,
+                "In vain. 10.0.0.1:8080 ended the connection during the hello."
+            ),
+            CallKind.Read,
+            null
+        );
+        Failure refused = Map(
+            new ReadFailedException(RejectReason.TimedOut, "In vain. Connection refused."),
+            CallKind.Read,
+            null
+        );
 
         Assert.Contains("--ca FILE", FailureMap.WithTlsHint(hungUp).Facts[^1], StringComparison.Ordinal);
         Assert.Same(refused, FailureMap.WithTlsHint(refused));
@@ -107,7 +136,11 @@ public sealed class FailureTests
     [InlineData("n1: The body is not a transfer that this version knows.", true, "incompatible", NotUnderstood)]
     [InlineData("Method 9 is unknown; this node may be older than its caller.", false, "incompatible", NotUnderstood)]
     public void Only_a_node_that_cant_read_a_request_is_said_not_to_understand_it(
-        string why, bool isTransfer, string code, string message)
+        string why,
+        bool isTransfer,
+        string code,
+        string message
+    )
     {
         CallKind kind = isTransfer ? CallKind.Transfer : CallKind.Write;
 
@@ -141,7 +174,15 @@ public sealed class FailureTests
     public void A_change_of_members_that_is_refused_says_why()
     {
         Failure failure = Map(
-            new MembershipRefusedException(MembershipRefusal.NotMember, "n9 is no member.", new LogIndex(4), new NodeId(1)), CallKind.Members, null);
+            new MembershipRefusedException(
+                MembershipRefusal.NotMember,
+                "n9 is no member.",
+                new LogIndex(4),
+                new NodeId(1)
+            ),
+            CallKind.Members,
+            null
+        );
 
         Assert.Equal(FailureCode.Refused, failure.Code);
         Assert.Equal(["n9 is no member"], failure.Facts);
@@ -156,13 +197,20 @@ public sealed class FailureTests
         string text = FailureText.ForPeople(new Failure(FailureCode.Error, fact) { Facts = [fact], Hints = [command] });
 
         Assert.Contains($"  try: {command}\n", text, StringComparison.Ordinal);
-        Assert.All(text.Split('\n').Where(static line => !line.Contains("try:", StringComparison.Ordinal)), static line => Assert.InRange(line.Length, 0, 78));
+        Assert.All(
+            text.Split('\n').Where(static line => !line.Contains("try:", StringComparison.Ordinal)),
+            static line => Assert.InRange(line.Length, 0, 78)
+        );
     }
 
     [Fact]
     public void An_error_of_sql_points_at_the_word()
     {
-        Failure failure = FailureMap.OfSql(new SqlFailure(0, 1, "near \"FORM\": syntax error"), "SELECT name FORM users", Outcome.NotApplied);
+        Failure failure = FailureMap.OfSql(
+            new SqlFailure(0, 1, "near \"FORM\": syntax error"),
+            "SELECT name FORM users",
+            Outcome.NotApplied
+        );
 
         Assert.Equal(
             """
@@ -172,7 +220,8 @@ public sealed class FailureTests
               outcome: NOT applied
 
             """,
-            FailureText.ForPeople(failure));
+            FailureText.ForPeople(failure)
+        );
     }
 
     [Theory]
@@ -202,18 +251,42 @@ public sealed class FailureTests
         var graft = new TestTerminal { Variables = { ["CLICOLOR_FORCE"] = forced, ["NO_COLOR"] = refused } };
 
         Assert.StartsWith(expected, (await graft.ExpectAsync(2, "statu")).Error, StringComparison.Ordinal);
-        Assert.StartsWith("{\"error\"", (await new TestTerminal { Variables = { ["CLICOLOR_FORCE"] = forced } }.ExpectAsync(2, "statu", "--json")).Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "{\"error\"",
+            (
+                await new TestTerminal { Variables = { ["CLICOLOR_FORCE"] = forced } }.ExpectAsync(2, "statu", "--json")
+            ).Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void States_are_in_colours_and_names_are_not()
     {
-        Assert.Equal("c2a  \e[32mHEALTHY\e[0m  1/1\n\nHEALTHY  leader", AnsiColor.Of("c2a  HEALTHY  1/1\n\nHEALTHY  leader"));
+        Assert.Equal(
+            "c2a  \e[32mHEALTHY\e[0m  1/1\n\nHEALTHY  leader",
+            AnsiColor.Of("c2a  HEALTHY  1/1\n\nHEALTHY  leader")
+        );
         Assert.Equal("\e[33m  warn  \e[0mn1 FAIL\n", AnsiColor.Of("  warn  n1 FAIL\n"));
     }
 
-    private static LeaderlessView Around(params int[] up) => new(
-        Seen, [.. Seen.Membership.Members.ToArray().Select((member, at) => new LeaderlessView.Row(member, Names[at], $"127.0.0.1:{8080 + at}", up.Contains(at + 1) ? Seen : null))]);
+    private static LeaderlessView Around(params int[] up) =>
+        new(
+            Seen,
+            [
+                .. Seen
+                    .Membership.Members.ToArray()
+                    .Select(
+                        (member, at) =>
+                            new LeaderlessView.Row(
+                                member,
+                                Names[at],
+                                $"127.0.0.1:{8080 + at}",
+                                up.Contains(at + 1) ? Seen : null
+                            )
+                    ),
+            ]
+        );
 
     private static Failure Map(Exception thrown, CallKind kind, LeaderlessView? seen)
     {

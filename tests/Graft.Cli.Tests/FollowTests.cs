@@ -23,13 +23,17 @@ public sealed class FollowTests
                 ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
             };
             await using GraftServer server = await GraftServer.StartAsync(
-                options, TestContext.Current.CancellationToken);
+                options,
+                TestContext.Current.CancellationToken
+            );
             var time = new VirtualTime();
             var heard = new FirstLine();
             Terminal terminal = new TestTerminal().Terminal with { Time = time, Out = heard };
 
             Task<int> following = GraftProgram.RunAsync(
-                [.. command, "--timeout", "3s", "-c", server.Address.ToString()], terminal);
+                [.. command, "--timeout", "3s", "-c", server.Address.ToString()],
+                terminal
+            );
             await heard.Come;
             while (time.Elapsed < TimeSpan.FromSeconds(3))
             {
@@ -51,7 +55,12 @@ public sealed class FollowTests
     {
         var time = new VirtualTime();
         Invocation run = GraftProgram.Read(
-            ["events", "--timeout", "3s", "-c", "a:1"], new TestTerminal().Terminal with { Time = time });
+            ["events", "--timeout", "3s", "-c", "a:1"],
+            new TestTerminal().Terminal with
+            {
+                Time = time,
+            }
+        );
         using var end = new FollowCancellation(run, CancellationToken.None);
         Assert.False(end.Token.IsCancellationRequested);
 

@@ -22,7 +22,8 @@ public sealed class ForeignKeyChecksTests
         string dropped = await DoctorAsync(server);
         await server.WriteAsync(
             "CREATE TABLE author(id INTEGER PRIMARY KEY, name); INSERT INTO author VALUES (1, 'ann'); "
-            + "CREATE TABLE alias(name REFERENCES author(name))");
+                + "CREATE TABLE alias(name REFERENCES author(name))"
+        );
         string orphaned = await DoctorAsync(server);
 
         Assert.Contains("table book references table Author, which does not exist", dropped, StringComparison.Ordinal);
@@ -37,20 +38,24 @@ public sealed class ForeignKeyChecksTests
     {
         SqlValue[] keys =
         [
-            .. "abc".SelectMany(static table => (SqlValue[])
-                [SqlValue.FromText($"{table}"), SqlValue.FromText("parent"), SqlValue.FromInteger(1)]),
+            .. "abc".SelectMany(static table =>
+                (SqlValue[])[SqlValue.FromText($"{table}"), SqlValue.FromText("parent"), SqlValue.FromInteger(1)]
+            ),
         ];
         var column = new SqlColumn("", "", "");
-        var results = new Queue<SqlResult>(
-        [
+        var results = new Queue<SqlResult>([
             new SqlRows(0, [column, column, column], keys, 0, 0),
             new SqlRows(0, [column, column], Array.Empty<SqlValue>(), 0, 0),
             new SqlFailure(0, 9, "interrupted"),
         ]);
         var checks = new Checks();
 
-        await new ForeignKeyChecks(checks, (_, _) => Task.FromResult(results.Dequeue()), new VirtualTime(), "")
-            .AddAsync(TimeSpan.FromSeconds(10));
+        await new ForeignKeyChecks(
+            checks,
+            (_, _) => Task.FromResult(results.Dequeue()),
+            new VirtualTime(),
+            ""
+        ).AddAsync(TimeSpan.FromSeconds(10));
 
         Assert.Equal((0, 1), (checks.Count(CheckLevel.Ok), checks.Count(CheckLevel.Warn)));
         Assert.Contains("2 of 3 tables not checked for orphaned rows (b, c)", $"{checks}", StringComparison.Ordinal);
@@ -64,7 +69,13 @@ public sealed class ForeignKeyChecksTests
 
         await new TestTerminal().ExpectAsync(2, "configuration", "set", "drop-table-cascade=yes", "-c", server.Peer);
         TestTerminal set = await new TestTerminal().ExpectAsync(
-            0, "configuration", "set", "drop-table-cascade=on", "-c", server.Peer);
+            0,
+            "configuration",
+            "set",
+            "drop-table-cascade=on",
+            "-c",
+            server.Peer
+        );
         TestTerminal shown = await new TestTerminal().ExpectAsync(0, "configuration", "--json", "-c", server.Peer);
         await server.WriteAsync("DROP TABLE author");
         await server.SealAsync();

@@ -14,7 +14,9 @@ public sealed class HelpTopicTests
             string text = HelpTopics.Find(name)!;
 
             // Words, commands and code listings may exceed the line width, because they are never cut.
-            Assert.All(text.Split('\n').Where(static line => line.Length > 80), static line => Assert.True(line.StartsWith("    ", StringComparison.Ordinal), line));
+            Assert.All(text.Split('\n').Where(static line => line.Length > 80), static line =>
+                Assert.True(line.StartsWith("    ", StringComparison.Ordinal), line)
+            );
             Assert.DoesNotContain("](", text, StringComparison.Ordinal);
             Assert.DoesNotContain("|---", text, StringComparison.Ordinal);
         }
@@ -34,7 +36,11 @@ public sealed class HelpTopicTests
         string page = (await new TestTerminal().ExpectAsync(0, "help", "recovery")).Out;
 
         Assert.Equal(page, (await new TestTerminal().ExpectAsync(0, "help", "quorum-loss")).Out);
-        Assert.Contains("  6. On the chosen node, print the recovery plan:\n\n       $ graft member force-remove", page, StringComparison.Ordinal);
+        Assert.Contains(
+            "  6. On the chosen node, print the recovery plan:\n\n       $ graft member force-remove",
+            page,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -75,18 +81,25 @@ public sealed class HelpTopicTests
     public void A_link_names_the_topic_that_it_leads_to(string target, string? topic)
     {
         Assert.Equal(topic, HelpTopics.OfLink(target));
-        Assert.Equal($"  See this{(topic is null ? "" : $" (graft help {topic})")}.\n", MarkdownText.Of($"See [this]({target})."));
+        Assert.Equal(
+            $"  See this{(topic is null ? "" : $" (graft help {topic})")}.\n",
+            MarkdownText.Of($"See [this]({target}).")
+        );
     }
 
     [Fact]
-    public void A_last_column_that_does_not_fit_moves_below_its_row() => Assert.Equal(
-        $"""
-          {new string('a', 50)}  one
-              what to do: two
-          b  three
+    public void A_last_column_that_does_not_fit_moves_below_its_row() =>
+        Assert.Equal(
+            $"""
+              {new string('a', 50)}  one
+                  what to do: two
+              b  three
 
-        """.ReplaceLineEndings("\n"),
-        MarkdownText.Of($"| id | says | what to do |\n|---|---|---|\n| {new string('a', 50)} | one | two |\n| b | three | |"));
+            """.ReplaceLineEndings("\n"),
+            MarkdownText.Of(
+                $"| id | says | what to do |\n|---|---|---|\n| {new string('a', 50)} | one | two |\n| b | three | |"
+            )
+        );
 
     [Fact]
     public void Every_exit_code_is_on_its_page()
@@ -97,39 +110,43 @@ public sealed class HelpTopicTests
     }
 
     [Fact]
-    public void Paragraphs_lists_tables_and_listings_keep_their_shape() => Assert.Equal(
-        """
-        Title
+    public void Paragraphs_lists_tables_and_listings_keep_their_shape() =>
+        Assert.Equal(
+            """
+            Title
 
-          Some code and words, and a page.
+              Some code and words, and a page.
 
-          - one
-          - two that goes on
+              - one
+              - two that goes on
 
-          a   what it is
-          bb  2 * 3 * 4
+              a   what it is
+              bb  2 * 3 * 4
 
-            $ graft status
+                $ graft status
 
-        """.ReplaceLineEndings("\n"),
-        MarkdownText.Of("""
-        # Title
+            """.ReplaceLineEndings("\n"),
+            MarkdownText.Of(
+                """
+                # Title
 
-        ![a picture](picture.svg)
+                ![a picture](picture.svg)
 
-        Some `code` and **words**,
-        and [a page](page.md).
+                Some `code` and **words**,
+                and [a page](page.md).
 
-        - one
-        - two that
-          goes on
+                - one
+                - two that
+                  goes on
 
-        | a | what it is |
-        |---|--:|
-        | *bb* | 2 * 3 * 4 |
+                | a | what it is |
+                |---|--:|
+                | *bb* | 2 * 3 * 4 |
 
-        ```console
-        $ graft status
-        ```
-        """));
+                ```console
+                $ graft status
+                ```
+                """
+            )
+        );
 }

@@ -19,14 +19,24 @@ public sealed class ImportFileTests : IDisposable
 
     [Theory]
     [InlineData("id,name\n1,a\n2,b\n", "id,name", "1,a|2,b", "INTEGER,TEXT")]
-    [InlineData("id;name;city\r\n1;Anna;Bonn\r\n2;Bert;Ulm\r\n", "id,name,city", "1,Anna,Bonn|2,Bert,Ulm", "INTEGER,TEXT,TEXT")]
+    [InlineData(
+        "id;name;city\r\n1;Anna;Bonn\r\n2;Bert;Ulm\r\n",
+        "id,name,city",
+        "1,Anna,Bonn|2,Bert,Ulm",
+        "INTEGER,TEXT,TEXT"
+    )]
     [InlineData("id\tname\r1\ta\r", "id,name", "1,a", "INTEGER,TEXT")]
     [InlineData("id, name\n1, \"a, b\"\n", "id,name", "1,a, b", "INTEGER,TEXT")]
     [InlineData("id, name, more\n1, b,\"c, d\"\n", "id,name,more", "1,b,c, d", "INTEGER,TEXT,TEXT")]
     [InlineData("sep=;\nid;price\n1;2,5\n", "id,price", "1,2,5", "INTEGER,REAL")]
     [InlineData("id|name\n1|a;b\n", "id,name", "1,a;b", "INTEGER,TEXT")]
     [InlineData("x\n1\n\n   \n2\n", "x", "1|   |2", "TEXT")]
-    public void Cells_are_divided_by_the_separator_that_fits_all_rows(string text, string columns, string rows, string types)
+    public void Cells_are_divided_by_the_separator_that_fits_all_rows(
+        string text,
+        string columns,
+        string rows,
+        string types
+    )
     {
         RowFile file = Read(text);
 
@@ -55,7 +65,11 @@ public sealed class ImportFileTests : IDisposable
     [Fact]
     public void Rows_after_skipped_lines_are_imported_into_an_existing_table()
     {
-        var options = new ImportOptions { SkippedLines = 1, ExistingColumns = [new TableColumn("a", ""), new TableColumn("b", "")] };
+        var options = new ImportOptions
+        {
+            SkippedLines = 1,
+            ExistingColumns = [new TableColumn("a", ""), new TableColumn("b", "")],
+        };
 
         Assert.Equal("x,y|z,w", Rows(Read("first,second\nx,y\nz,w\n", options)));
         Assert.Equal("z,w", Rows(Read("A report\na,b\nz,w\n", options)));
@@ -78,9 +92,20 @@ public sealed class ImportFileTests : IDisposable
         RowFile file = Read("\"id\",\"age\",\"note\"\n\"1\",\"\",\"\"\n\"2\",\"33\",\"b\"\n");
 
         Assert.Equal("INTEGER,INTEGER,TEXT", string.Join(',', file.Guesses.Select(static guess => guess.Type)));
-        Assert.Equal([SqlValueKind.Text, SqlValueKind.Null, SqlValueKind.Text], file.ReadRows().First().Values.Select(static value => value.Kind));
+        Assert.Equal(
+            [SqlValueKind.Text, SqlValueKind.Null, SqlValueKind.Text],
+            file.ReadRows().First().Values.Select(static value => value.Kind)
+        );
         Assert.Single(file.Notes);
-        Assert.Equal("1,,|2,33,b", Rows(Read("\"id\",\"age\",\"note\"\n\"1\",\"\",\"\"\n\"2\",\"33\",\"b\"\n", new ImportOptions { ExistingColumns = [new TableColumn("age", "TEXT")] })));
+        Assert.Equal(
+            "1,,|2,33,b",
+            Rows(
+                Read(
+                    "\"id\",\"age\",\"note\"\n\"1\",\"\",\"\"\n\"2\",\"33\",\"b\"\n",
+                    new ImportOptions { ExistingColumns = [new TableColumn("age", "TEXT")] }
+                )
+            )
+        );
     }
 
     [Fact]
@@ -89,18 +114,31 @@ public sealed class ImportFileTests : IDisposable
         File.WriteAllText(_path, "BEGIN TRANSACTION;\nCREATE TABLE t(x);\nINSERT INTO t VALUES(1);\n");
         using var source = TextSource.Open(_path);
 
-        Assert.Contains("cut short", Assert.Throws<FormatException>(() => SqlUnit.Find(source, out _)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "cut short",
+            Assert.Throws<FormatException>(() => SqlUnit.Find(source, out _)).Message,
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>A failed export leaves an empty file.</summary>
     [Fact]
     public void An_empty_file_is_refused_in_each_format()
     {
-        Assert.Contains("there is nothing in the file", Assert.Throws<FailureException>(() => Read("", format: ImportFormat.Csv)).Failure.Facts);
-        Assert.Contains("there is nothing in the file", Assert.Throws<FailureException>(() => Read("\n", format: ImportFormat.JsonLines)).Failure.Facts);
+        Assert.Contains(
+            "there is nothing in the file",
+            Assert.Throws<FailureException>(() => Read("", format: ImportFormat.Csv)).Failure.Facts
+        );
+        Assert.Contains(
+            "there is nothing in the file",
+            Assert.Throws<FailureException>(() => Read("\n", format: ImportFormat.JsonLines)).Failure.Facts
+        );
         File.WriteAllText(_path, " \n\0\0");
         using var source = TextSource.Open(_path);
-        Assert.Equal("there is nothing in the file", Assert.Throws<FormatException>(() => SqlUnit.Find(source, out _)).Message);
+        Assert.Equal(
+            "there is nothing in the file",
+            Assert.Throws<FormatException>(() => SqlUnit.Find(source, out _)).Message
+        );
     }
 
     [Theory]
@@ -125,8 +163,7 @@ public sealed class ImportFileTests : IDisposable
     [InlineData("-0.0|1.5", "REAL")]
     [InlineData("1e999|1", "TEXT")]
     [InlineData("|", "")]
-    public void A_column_is_numeric_if_lossless_or_of_fixed_scale(
-        string values, string expected)
+    public void A_column_is_numeric_if_lossless_or_of_fixed_scale(string values, string expected)
     {
         var guess = new ColumnGuess();
         foreach (string value in values.Split('|'))
@@ -139,7 +176,10 @@ public sealed class ImportFileTests : IDisposable
 
     [Theory]
     [InlineData("id,text\n1,\"big\" al\n", "line 2: text stands behind the closing quote mark")]
-    [InlineData("id,text\n1,a\n2,\"never closed\n3,b\n", "line 3: a cell begins with a quote mark there and never ends")]
+    [InlineData(
+        "id,text\n1,a\n2,\"never closed\n3,b\n",
+        "line 3: a cell begins with a quote mark there and never ends"
+    )]
     [InlineData("id,text\n1\n", "line 2 has 1 cell")]
     [InlineData("Report\n\nid,text,more\n1,a,b\n2,c,d\n", "--skip-lines")]
     [InlineData("1,5;2,5\n3,1;4,2\n", "can be read in 2 ways")]
@@ -156,7 +196,10 @@ public sealed class ImportFileTests : IDisposable
     [Fact]
     public void Quote_marks_can_be_text_and_lines_above_the_table_be_left_out()
     {
-        RowFile file = Read("Sizes\n\nid,size\n1,\"5\n2,7\" pipe\n", new ImportOptions { HasQuotes = false, SkippedLines = 2 });
+        RowFile file = Read(
+            "Sizes\n\nid,size\n1,\"5\n2,7\" pipe\n",
+            new ImportOptions { HasQuotes = false, SkippedLines = 2 }
+        );
 
         Assert.Equal("1,\"5|2,7\" pipe", Rows(file));
     }
@@ -186,7 +229,9 @@ public sealed class ImportFileTests : IDisposable
     {
         Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
         Encoding saved = Encoding.GetEncoding(codePage);
-        FailureException refused = Assert.Throws<FailureException>(() => Read($"id,name\n1,a\n2,{value}\n", encoding: saved));
+        FailureException refused = Assert.Throws<FailureException>(() =>
+            Read($"id,name\n1,a\n2,{value}\n", encoding: saved)
+        );
 
         Assert.Contains("line 3 isn't UTF-8", string.Join(' ', refused.Failure.Facts), StringComparison.Ordinal);
         using TextSource named = TextSource.Open(_path, saved.WebName);
@@ -199,7 +244,9 @@ public sealed class ImportFileTests : IDisposable
     public void The_encoding_flag_is_suggested_only_where_it_exists(bool takesEncoding, string advice, string command)
     {
         File.WriteAllBytes(_path, [.. "name\nMu"u8, 0xF1, .. "oz\n"u8]);
-        Failure refused = Assert.Throws<FailureException>(() => TextSource.Open(_path, takesEncoding: takesEncoding)).Failure;
+        Failure refused = Assert
+            .Throws<FailureException>(() => TextSource.Open(_path, takesEncoding: takesEncoding))
+            .Failure;
 
         Assert.Contains(advice, refused.Facts[0], StringComparison.Ordinal);
         Assert.StartsWith(command, refused.Hints[0], StringComparison.Ordinal);
@@ -211,7 +258,11 @@ public sealed class ImportFileTests : IDisposable
         File.WriteAllBytes(_path, [.. "id,name\n1,Zoë\n2,No"u8, 0xEB, (byte)'\n']);
         FailureException refused = Assert.Throws<FailureException>(() => TextSource.Open(_path));
 
-        Assert.Contains("line 3 isn't UTF-8, though other lines are", refused.Failure.Facts[0], StringComparison.Ordinal);
+        Assert.Contains(
+            "line 3 isn't UTF-8, though other lines are",
+            refused.Failure.Facts[0],
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -228,7 +279,9 @@ public sealed class ImportFileTests : IDisposable
     [Fact]
     public void Piped_input_can_be_read_repeatedly()
     {
-        using TextSource source = TextSource.Open(TextSource.Input, input: static () => new MemoryStream("id,name\n1,a\n2,b\n"u8.ToArray()));
+        using TextSource source = TextSource.Open(TextSource.Input, input: static () =>
+            new MemoryStream("id,name\n1,a\n2,b\n"u8.ToArray())
+        );
 
         Assert.Equal("1,a|2,b", Rows(RowFile.Read(source, ImportFormat.Csv, new ImportOptions())));
     }
@@ -251,7 +304,9 @@ public sealed class ImportFileTests : IDisposable
     [Fact]
     public void Keys_that_differ_only_in_case_are_rejected()
     {
-        FailureException refused = Assert.Throws<FailureException>(() => Read("{\"id\":1}\n{\"Id\":2,\"id\":3}", format: ImportFormat.JsonLines));
+        FailureException refused = Assert.Throws<FailureException>(() =>
+            Read("{\"id\":1}\n{\"Id\":2,\"id\":3}", format: ImportFormat.JsonLines)
+        );
 
         Assert.Contains("line 2 has 'id' twice", refused.Failure.Facts[0], StringComparison.Ordinal);
     }
@@ -269,7 +324,11 @@ public sealed class ImportFileTests : IDisposable
 
         if (expected)
         {
-            Assert.Contains($"line 3: {value} would be rounded in column id", Assert.Throws<FailureException>(import).Failure.Message, StringComparison.Ordinal);
+            Assert.Contains(
+                $"line 3: {value} would be rounded in column id",
+                Assert.Throws<FailureException>(import).Failure.Message,
+                StringComparison.Ordinal
+            );
         }
         else
         {
@@ -296,17 +355,28 @@ public sealed class ImportFileTests : IDisposable
         TableColumn[] texts = [new TableColumn("id", "INT"), new TableColumn("price", "TEXT")];
         Assert.Equal(
             string.Join('|', file.ReadRows().Select(static row => row.Values[1].Text)),
-            Converted(file, ImportTarget.Of(file, "t", texts, []), column: 1));
+            Converted(file, ImportTarget.Of(file, "t", texts, []), column: 1)
+        );
     }
 
     [Theory]
-    [InlineData("id,a\n1,99.90\n2,1234.50\n", "", "a is REAL, so 99.90 is stored as a number; --type a=TEXT keeps "
-        + "what is written")]
-    [InlineData("id,a\n1,1.10\n2,1.20\n", "", "a is REAL, so 1.10 is stored as a number. 1.10 and 1.20 could be "
-        + "versions: --type a=TEXT keeps what is written")]
+    [InlineData(
+        "id,a\n1,99.90\n2,1234.50\n",
+        "",
+        "a is REAL, so 99.90 is stored as a number; --type a=TEXT keeps " + "what is written"
+    )]
+    [InlineData(
+        "id,a\n1,1.10\n2,1.20\n",
+        "",
+        "a is REAL, so 1.10 is stored as a number. 1.10 and 1.20 could be "
+            + "versions: --type a=TEXT keeps what is written"
+    )]
     [InlineData("id;a\n1;99,5\n", "", "a is REAL, so 99,5 is stored as a number; --type a=TEXT keeps what is written")]
-    [InlineData("id,a\n1,1.9\n2,1.10\n", "", "a is TEXT, because 1.10 would change as a number; --type a=NUMERIC has "
-        + "numbers")]
+    [InlineData(
+        "id,a\n1,1.9\n2,1.10\n",
+        "",
+        "a is TEXT, because 1.10 would change as a number; --type a=NUMERIC has " + "numbers"
+    )]
     [InlineData("id,a\n1,\"1,234\"\n", "", "a is TEXT, because SQLite reads no number in 1,234")]
     [InlineData("id,a\n1,\"1,234\"\n", "REAL", "a is REAL, and SQLite reads no number in 1,234: it's stored as text")]
     [InlineData("id,a\n1,1.10\n", "REAL", "a is REAL, so 1.10 is stored as a number")]
@@ -339,7 +409,8 @@ public sealed class ImportFileTests : IDisposable
         Assert.Equal(stored, string.Join(',', target.Stored));
         Assert.Equal(
             text == "3,4\n" ? [] : ["total is generated: t computes it, and the values in the file are left out"],
-            target.Notes);
+            target.Notes
+        );
     }
 
     [Fact]
@@ -366,7 +437,8 @@ public sealed class ImportFileTests : IDisposable
         Assert.StartsWith(
             $"'{_path}' is {what}",
             Assert.Throws<FailureException>(() => TextSource.Open(_path)).Failure.Message,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -379,7 +451,8 @@ public sealed class ImportFileTests : IDisposable
         Assert.Contains(
             "An encrypted database looks like this",
             Assert.Throws<FailureException>(() => TextSource.Open(_path)).Failure.Message,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -388,17 +461,28 @@ public sealed class ImportFileTests : IDisposable
         File.WriteAllText(_path, $"BEGIN;\nINSERT INTO t VALUES('a;\nb');\nSELECT 1{new string('\0', 512)}");
         using (TextSource source = TextSource.Open(_path))
         {
-            Assert.Equal([(2L, "INSERT INTO t VALUES('a;\nb');"), (4L, "SELECT 1")], SqlFile.ReadSteps(source).Select(static step => (step.Line, step.Statement.Sql)));
+            Assert.Equal(
+                [(2L, "INSERT INTO t VALUES('a;\nb');"), (4L, "SELECT 1")],
+                SqlFile.ReadSteps(source).Select(static step => (step.Line, step.Statement.Sql))
+            );
         }
 
         File.WriteAllText(_path, "SELECT 1;\nSELECT '\0';");
         using TextSource broken = TextSource.Open(_path);
-        Assert.StartsWith("line 2:", Assert.Throws<FormatException>(() => SqlFile.ReadSteps(broken).Count()).Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "line 2:",
+            Assert.Throws<FormatException>(() => SqlFile.ReadSteps(broken).Count()).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
     [InlineData("PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE t(x); INSERT INTO t VALUES(1); COMMIT;", true, false)]
-    [InlineData("CREATE TABLE u(x); PRAGMA foreign_keys=0; BEGIN; DROP TABLE t; COMMIT; PRAGMA foreign_keys=1;", true, true)]
+    [InlineData(
+        "CREATE TABLE u(x); PRAGMA foreign_keys=0; BEGIN; DROP TABLE t; COMMIT; PRAGMA foreign_keys=1;",
+        true,
+        true
+    )]
     [InlineData("CREATE TABLE t(x); PRAGMA foreign_keys=OFF;", false, false)]
     [InlineData("PRAGMA foreign_keys=ON; DROP TABLE t;", false, false)]
     [InlineData("BEGIN; CREATE TABLE t(x); ROLLBACK; -- due to errors", true, true)]
@@ -417,16 +501,23 @@ public sealed class ImportFileTests : IDisposable
     [InlineData("t.csv", "t.csv")]
     [InlineData("my list.csv", "'my list.csv'")]
     [InlineData("it's", "'it'\\''s'")]
-    public void Names_in_commands_to_paste_are_quoted(string name, string expected) => Assert.Equal(expected, ShellWord.Of(name));
+    public void Names_in_commands_to_paste_are_quoted(string name, string expected) =>
+        Assert.Equal(expected, ShellWord.Of(name));
 
     private static string Converted(RowFile file, ImportTarget target, int column) =>
         string.Join('|', file.ReadRows().Select(row => target.Convert(column, row.Values[column]).Text));
 
-    private static string Rows(RowFile file) => string.Join('|', file.ReadRows().Select(static row => string.Join(',', row.Values.Select(Text))));
+    private static string Rows(RowFile file) =>
+        string.Join('|', file.ReadRows().Select(static row => string.Join(',', row.Values.Select(Text))));
 
     private static string Text(SqlValue value) => value.Kind == SqlValueKind.Text ? value.Text : value.ToString();
 
-    private RowFile Read(string text, ImportOptions? options = null, ImportFormat format = ImportFormat.Csv, Encoding? encoding = null)
+    private RowFile Read(
+        string text,
+        ImportOptions? options = null,
+        ImportFormat format = ImportFormat.Csv,
+        Encoding? encoding = null
+    )
     {
         File.WriteAllText(_path, text, encoding ?? new UTF8Encoding(encoderShouldEmitUTF8Identifier: false));
         var source = TextSource.Open(_path);

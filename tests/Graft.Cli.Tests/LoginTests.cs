@@ -25,7 +25,17 @@ public sealed class LoginTests : IDisposable
     [InlineData("--secret-file FILE has everybody log in", "start", "0.0.0.0:8080")]
     [InlineData("listens with TLS needs a certificate", "start", "127.0.0.1:0", "--ca", "ca.pem")]
     [InlineData("--allow-plain needs --cert", "start", "127.0.0.1:0", "--allow-plain")]
-    [InlineData("--require-cert and --allow-plain exclude each other", "start", "127.0.0.1:0", "--allow-plain", "--require-cert", "--cert", "x.pem", "--ca", "x.pem")]
+    [InlineData(
+        "--require-cert and --allow-plain exclude each other",
+        "start",
+        "127.0.0.1:0",
+        "--allow-plain",
+        "--require-cert",
+        "--cert",
+        "x.pem",
+        "--ca",
+        "x.pem"
+    )]
     [InlineData("--require-cert needs --ca", "start", "127.0.0.1:0", "--require-cert", "--cert", "x.pem")]
     public async Task Invalid_security_options_are_rejected_before_connecting(string expected, params string[] typed)
     {
@@ -39,7 +49,16 @@ public sealed class LoginTests : IDisposable
     {
         (string token, _, _) = Credential.NewToken();
 
-        TestTerminal graft = await new TestTerminal().ExpectAsync(3, "status", "-c", "127.0.0.1:1", "--timeout", "50ms", "--token", token);
+        TestTerminal graft = await new TestTerminal().ExpectAsync(
+            3,
+            "status",
+            "-c",
+            "127.0.0.1:1",
+            "--timeout",
+            "50ms",
+            "--token",
+            token
+        );
 
         Assert.StartsWith("warning: others on this machine can see a token", graft.Error, StringComparison.Ordinal);
         Assert.DoesNotContain(token, graft.Error, StringComparison.Ordinal);
@@ -61,10 +80,19 @@ public sealed class LoginTests : IDisposable
                     SecretFile = _file,
                     ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
                 },
-                TestContext.Current.CancellationToken);
+                TestContext.Current.CancellationToken
+            );
 
             await new TestTerminal().ExpectAsync(
-                0, "log", "show", "1", "--secret-file", _file, "-c", server.Address.ToString());
+                0,
+                "log",
+                "show",
+                "1",
+                "--secret-file",
+                _file,
+                "-c",
+                server.Address.ToString()
+            );
         }
         finally
         {
@@ -82,9 +110,13 @@ public sealed class LoginTests : IDisposable
              {"username":"app","password":"secret3","perms":["execute"]},
              {"username":"watch","password":"secret4","perms":["status","ready"]},
              {"username":"*","perms":["ready"]}]
-            """);
+            """
+        );
 
-        Assert.Equal(["bob: admin", "mary: read", "app: read, write", "watch: "], file.Users.Select(static user => $"{user.Name}: {user.Rights}"));
+        Assert.Equal(
+            ["bob: admin", "mary: read", "app: read, write", "watch: "],
+            file.Users.Select(static user => $"{user.Name}: {user.Rights}")
+        );
         Assert.StartsWith("*", Assert.Single(file.Omitted), StringComparison.Ordinal);
         Assert.Throws<FailureException>(() => AuthFile.Read("{}"));
         Assert.Throws<FailureException>(() => AuthFile.Read("""[{"name":"bob"}]"""));
@@ -121,7 +153,13 @@ public sealed class LoginTests : IDisposable
         await File.WriteAllBytesAsync(_file, bytes, TestContext.Current.CancellationToken);
 
         TestTerminal graft = await new TestTerminal().ExpectAsync(
-            2, "user", "add", "ada", "--new-password-file", _file);
+            2,
+            "user",
+            "add",
+            "ada",
+            "--new-password-file",
+            _file
+        );
 
         Assert.Contains(_file, graft.Error, StringComparison.Ordinal);
         Assert.Contains($"bytes that aren't {expected}. Save the file as UTF-8", graft.Error, StringComparison.Ordinal);

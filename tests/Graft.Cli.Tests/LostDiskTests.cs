@@ -8,7 +8,19 @@ public sealed class LostDiskTests
 {
     private static readonly Membership Members = Membership.Of(1, 2, 3, 4);
     private static readonly MembersView View = new(
-        new NodeId(1), new Term(7), new LogIndex(12), new LogIndex(40), Members, IsChanging: false, [Member(1, "a", "10.0.0.1:8080"), Member(2, "b", "10.0.0.2:8080"), Member(3, "c", "10.0.0.3:8080", isUp: false), Member(4, "c", "10.0.0.3:8080")]);
+        new NodeId(1),
+        new Term(7),
+        new LogIndex(12),
+        new LogIndex(40),
+        Members,
+        IsChanging: false,
+        [
+            Member(1, "a", "10.0.0.1:8080"),
+            Member(2, "b", "10.0.0.2:8080"),
+            Member(3, "c", "10.0.0.3:8080", isUp: false),
+            Member(4, "c", "10.0.0.3:8080"),
+        ]
+    );
 
     [Theory]
     [InlineData("c")]
@@ -28,7 +40,8 @@ public sealed class LostDiskTests
     public void Members_that_share_a_name_are_shown_by_id() =>
         Assert.Equal(
             ["a", "b", "n3", "n4"],
-            View.Members.Select(static member => NodeNames.Name(NodeNames.Distinct(View, member))));
+            View.Members.Select(static member => NodeNames.Name(NodeNames.Distinct(View, member)))
+        );
 
     [Fact]
     public void The_advice_is_to_take_out_the_one_that_is_gone()
@@ -37,7 +50,11 @@ public sealed class LostDiskTests
         ClusterChecks.AddMembers(checks, View);
 
         Assert.Contains("graft member remove n3", checks.ToString(), StringComparison.Ordinal);
-        Assert.Contains("as a new node; remove the old member: graft member remove n3\n", StatusText.Advice(View), StringComparison.Ordinal);
+        Assert.Contains(
+            "as a new node; remove the old member: graft member remove n3\n",
+            StatusText.Advice(View),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
@@ -67,7 +84,8 @@ public sealed class LostDiskTests
         Assert.EndsWith(
             "is back as a new node; when that votes, remove the old member: graft member remove n3\n",
             StatusText.Advice(view),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>The old node was killed a moment ago, and the leader has not noticed yet.</summary>
@@ -93,20 +111,29 @@ public sealed class LostDiskTests
         var checks = new Checks();
         ClusterChecks.AddMembers(checks, View, seeds.CommandSuffix);
 
-        Assert.Contains("run: graft member remove n3 -c 10.0.0.1:8080,10.0.0.2:8080\n", checks.ToString(), StringComparison.Ordinal);
-        Assert.EndsWith("graft member remove n3 -c 10.0.0.1:8080,10.0.0.2:8080\n", StatusText.Advice(View, seeds.CommandSuffix), StringComparison.Ordinal);
+        Assert.Contains(
+            "run: graft member remove n3 -c 10.0.0.1:8080,10.0.0.2:8080\n",
+            checks.ToString(),
+            StringComparison.Ordinal
+        );
+        Assert.EndsWith(
+            "graft member remove n3 -c 10.0.0.1:8080,10.0.0.2:8080\n",
+            StatusText.Advice(View, seeds.CommandSuffix),
+            StringComparison.Ordinal
+        );
         Assert.Empty(SeedList.Choose([], new TestTerminal().Terminal).CommandSuffix);
     }
 
-    private static MemberView Member(ulong id, string name, string address, bool isUp = true) => new()
-    {
-        Member = Members.Find(new NodeId(id))!.Value,
-        Name = name,
-        Address = address,
-        Phase = CatchUpPhase.CaughtUp,
-        Match = new LogIndex(40),
-        Lag = 0,
-        SilentFor = isUp ? TimeSpan.Zero : TimeSpan.FromSeconds(9),
-        IsReachable = isUp,
-    };
+    private static MemberView Member(ulong id, string name, string address, bool isUp = true) =>
+        new()
+        {
+            Member = Members.Find(new NodeId(id))!.Value,
+            Name = name,
+            Address = address,
+            Phase = CatchUpPhase.CaughtUp,
+            Match = new LogIndex(40),
+            Lag = 0,
+            SilentFor = isUp ? TimeSpan.Zero : TimeSpan.FromSeconds(9),
+            IsReachable = isUp,
+        };
 }

@@ -12,17 +12,19 @@ public sealed class NoticesTests
         string notices = File.ReadAllText(Path.Join(SourceTree.Root, "THIRD-PARTY-NOTICES.txt"));
         string[] names = notices.Split([',', ' ', '\n']);
         using var dependencies = JsonDocument.Parse(
-            File.ReadAllText(Path.Join(AppContext.BaseDirectory, "Graft.Cli.deps.json")));
+            File.ReadAllText(Path.Join(AppContext.BaseDirectory, "Graft.Cli.deps.json"))
+        );
 
         string[] packages =
         [
             .. from library in dependencies.RootElement.GetProperty("libraries").EnumerateObject()
-               where library.Value.GetProperty("type").ValueEquals("package")
-               select library.Name.Split('/')[0],
+            where library.Value.GetProperty("type").ValueEquals("package")
+            select library.Name.Split('/')[0],
         ];
 
         Assert.Contains("YamlDotNet", packages);
-        Assert.DoesNotContain(
-            packages, package => !names.Any(name => $"{package}.".StartsWith($"{name}.", StringComparison.Ordinal)));
+        Assert.DoesNotContain(packages, package =>
+            !names.Any(name => $"{package}.".StartsWith($"{name}.", StringComparison.Ordinal))
+        );
     }
 }

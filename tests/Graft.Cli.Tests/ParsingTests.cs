@@ -17,7 +17,8 @@ public sealed class ParsingTests
               try: graft help
 
             """,
-            graft.Error);
+            graft.Error
+        );
         Assert.Empty(graft.Out);
     }
 
@@ -36,7 +37,13 @@ public sealed class ParsingTests
     [InlineData("--timeout: expected a time such as 500ms, 5s or 1m, found '5'", "status", "--timeout", "5")]
     [InlineData("--output: expected table, wide, json, jsonl, csv or sheet, found 'xml'", "status", "-o", "xml")]
     [InlineData("exclude each other", "query", "--consistency", "stale", "--at-least", "5", "SELECT 1")]
-    [InlineData("--consistency: expected linearizable, lease or stale, found 'strong'", "query", "--consistency", "strong", "SELECT 1")]
+    [InlineData(
+        "--consistency: expected linearizable, lease or stale, found 'strong'",
+        "query",
+        "--consistency",
+        "strong",
+        "SELECT 1"
+    )]
     [InlineData("--limit: expected a number above zero, found 0", "query", "--limit", "0", "SELECT 1")]
     [InlineData("-p: expected name=value, found 'ada'", "command", "-p", "ada", "SELECT 1")]
     [InlineData("there is no help on 'qury'", "help", "qury")]
@@ -79,8 +86,14 @@ public sealed class ParsingTests
             IEnumerable<Option> all = root.Options.Concat(command.Options);
             foreach (Option option in all.Where(static each => each.Arity.MinimumNumberOfValues > 0))
             {
-                TestTerminal graft =
-                    await new TestTerminal().ExpectAsync(2, command.Name, option.Name, "--quiet", "--", "program");
+                TestTerminal graft = await new TestTerminal().ExpectAsync(
+                    2,
+                    command.Name,
+                    option.Name,
+                    "--quiet",
+                    "--",
+                    "program"
+                );
                 Assert.Contains($"{option.Name} needs a value", graft.Talk, StringComparison.Ordinal);
             }
         }
@@ -151,8 +164,13 @@ public sealed class ParsingTests
     {
         Assert.Equal(
             (await new TestTerminal().ExpectAsync(0, "help", "member", "list")).Out,
-            (await new TestTerminal().ExpectAsync(0, "member", "list", "-h")).Out);
-        Assert.Contains("unknown-outcome", (await new TestTerminal().ExpectAsync(0, "help", "exit-codes")).Out, StringComparison.Ordinal);
+            (await new TestTerminal().ExpectAsync(0, "member", "list", "-h")).Out
+        );
+        Assert.Contains(
+            "unknown-outcome",
+            (await new TestTerminal().ExpectAsync(0, "help", "exit-codes")).Out,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -183,7 +201,11 @@ public sealed class ParsingTests
     [InlineData("pwsh", "Register-ArgumentCompleter")]
     public async Task Each_shell_has_its_script(string shell, string expected)
     {
-        Assert.Contains(expected, (await new TestTerminal().ExpectAsync(0, "completion", shell)).Out, StringComparison.Ordinal);
+        Assert.Contains(
+            expected,
+            (await new TestTerminal().ExpectAsync(0, "completion", shell)).Out,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -192,7 +214,10 @@ public sealed class ParsingTests
     [InlineData("QUERY", "query")]
     public void The_nearest_name_is_suggested(string typed, string expected)
     {
-        Assert.Equal([expected], Suggestions.For(typed, ["status", "start", "configuration", "query", "leader"]).Take(1));
+        Assert.Equal(
+            [expected],
+            Suggestions.For(typed, ["status", "start", "configuration", "query", "leader"]).Take(1)
+        );
     }
 
     [Fact]

@@ -94,7 +94,8 @@ public sealed class PlainLoginTests : IDisposable
             string head = $"HTTP/1.1 {(isChallenge ? status : "200 OK")}\r\nContent-Length: {body.Length}\r\n";
             await stream.WriteAsync(
                 Encoding.ASCII.GetBytes($"{head}Connection: close\r\n\r\n{body}"),
-                TestContext.Current.CancellationToken);
+                TestContext.Current.CancellationToken
+            );
         }
     }
 }

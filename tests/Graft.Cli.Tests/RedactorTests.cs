@@ -21,9 +21,17 @@ public sealed class RedactorTests
         try
         {
             File.WriteAllText(file, "# comment\nfrom-a-file\n");
-            var graft = new TestTerminal { Variables = { ["GRAFT_PASSWORD"] = "from-a-variable", ["GRAFT_SECRET_FILE"] = file } };
+            var graft = new TestTerminal
+            {
+                Variables = { ["GRAFT_PASSWORD"] = "from-a-variable", ["GRAFT_SECRET_FILE"] = file },
+            };
             var globals = new Globals();
-            var settings = Settings.Of(GraftTree.Build(globals, graft.Terminal).Parse(["status"]), globals, graft.Terminal, SettingUse.Commands);
+            var settings = Settings.Of(
+                GraftTree.Build(globals, graft.Terminal).Parse(["status"]),
+                globals,
+                graft.Terminal,
+                SettingUse.Commands
+            );
 
             Assert.Equal("[redacted] [redacted]", Redactor.Of(settings).Clean("from-a-variable from-a-file"));
         }

@@ -63,7 +63,9 @@ public sealed class ReleasedDataTests : IDisposable
         await new TestTerminal().ExpectAsync(0, "restore", archive, "--to", PathOf("restored.db"));
 
         await new TestTerminal().ExpectAsync(
-            0, ["restore", PathOf("restored.db"), "--yes", "--no-safety-copy", .. cluster]);
+            0,
+            ["restore", PathOf("restored.db"), "--yes", "--no-safety-copy", .. cluster]
+        );
         Assert.Equal(await ReadExpectedAsync(release, "archive"), await QueryAsync(People, cluster));
         Assert.Equal("added Niklaus", await QueryAsync("SELECT body FROM notes('niklaus')", cluster));
     }
@@ -85,21 +87,25 @@ public sealed class ReleasedDataTests : IDisposable
     private async Task<string> ExtractAsync(string release, string name)
     {
         Assert.SkipUnless(
-            SqliteLibrary.Load(null).Version == "3.53.4" && OperatingSystem.IsLinux()
+            SqliteLibrary.Load(null).Version == "3.53.4"
+                && OperatingSystem.IsLinux()
                 && RuntimeInformation.ProcessArchitecture == Architecture.X64,
-            "Replaying the fixture's log requires the SQLite library that wrote it, which the fixture omits.");
+            "Replaying the fixture's log requires the SQLite library that wrote it, which the fixture omits."
+        );
         string directory = name == "server" ? _root : PathOf(name);
         await ZipFile.ExtractToDirectoryAsync(FixtureOf(release, $"{name}.zip"), directory, Token);
         return directory;
     }
 
-    private Task<GraftServer> StartAsync(string data, string? secretFile) => GraftServer.StartAsync(
-        new ServerOptions
-        {
-            DataDirectory = PathOf(data),
-            Listen = new NodeAddress("127.0.0.1", 0),
-            Found = true,
-            SecretFile = secretFile,
-        },
-        Token);
+    private Task<GraftServer> StartAsync(string data, string? secretFile) =>
+        GraftServer.StartAsync(
+            new ServerOptions
+            {
+                DataDirectory = PathOf(data),
+                Listen = new NodeAddress("127.0.0.1", 0),
+                Found = true,
+                SecretFile = secretFile,
+            },
+            Token
+        );
 }

@@ -10,9 +10,13 @@ public sealed class RenderingTests
 {
     private static readonly SqlRows Users = Rows(
         ["id", "name"],
-        SqlValue.FromInteger(1), SqlValue.FromText("turing"),
-        SqlValue.FromInteger(20), SqlValue.FromText("wide 漢字 ü"),
-        SqlValue.Null, SqlValue.Null);
+        SqlValue.FromInteger(1),
+        SqlValue.FromText("turing"),
+        SqlValue.FromInteger(20),
+        SqlValue.FromText("wide 漢字 ü"),
+        SqlValue.Null,
+        SqlValue.Null
+    );
 
     [Fact]
     public void Numbers_are_right_aligned_and_text_left_aligned()
@@ -25,7 +29,8 @@ public sealed class RenderingTests
             NULL  NULL
 
             """,
-            RowsText.Table(Users, hasHeader: true));
+            RowsText.Table(Users, hasHeader: true)
+        );
         Assert.StartsWith("   1  turing\n", RowsText.Table(Users, hasHeader: false), StringComparison.Ordinal);
     }
 
@@ -38,15 +43,27 @@ public sealed class RenderingTests
     [Fact]
     public void Control_characters_in_cells_are_escaped()
     {
-        Assert.Equal("X\na\\n\\x1b[2Jb\n", RowsText.Table(Rows(["x"], SqlValue.FromText("a\n\e[2Jb")), hasHeader: true));
+        Assert.Equal(
+            "X\na\\n\\x1b[2Jb\n",
+            RowsText.Table(Rows(["x"], SqlValue.FromText("a\n\e[2Jb")), hasHeader: true)
+        );
     }
 
     [Fact]
     public void Csv_is_that_of_rfc_4180_and_tells_null_from_an_empty_text()
     {
-        SqlRows rows = Rows(["a", "b,c"], SqlValue.FromText("x\"y\nz"), SqlValue.FromText(""), SqlValue.Null, SqlValue.FromReal(1));
+        SqlRows rows = Rows(
+            ["a", "b,c"],
+            SqlValue.FromText("x\"y\nz"),
+            SqlValue.FromText(""),
+            SqlValue.Null,
+            SqlValue.FromReal(1)
+        );
 
-        Assert.Equal("a,\"b,c\"\r\n\"x\"\"y\nz\",\"\"\r\n,1.0\r\n", RowsText.Csv(rows, hasHeader: true, isForSheet: false));
+        Assert.Equal(
+            "a,\"b,c\"\r\n\"x\"\"y\nz\",\"\"\r\n,1.0\r\n",
+            RowsText.Csv(rows, hasHeader: true, isForSheet: false)
+        );
         Assert.StartsWith("\"x", RowsText.Csv(rows, hasHeader: false, isForSheet: false), StringComparison.Ordinal);
     }
 
@@ -77,7 +94,12 @@ public sealed class RenderingTests
         await output.WriteSheetAsync("Genève\r\n");
         TableFormat sheet = TableFormat.Plain with { Format = OutputFormat.Sheet };
         string asked = AnswerText.Rows(new SqlAnswer([rows, rows], 0, null), sheet);
-        string listed = sheet.Of(["a"], [["Zürich"]]);
+        string listed = sheet.Of(
+            ["a"],
+            [
+                ["Zürich"],
+            ]
+        );
 
         Assert.Equal("\uFEFFZürich\r\nGenève\r\n", terminal.Out);
         Assert.Equal("\uFEFFa\r\nZürich\r\n\na\r\nZürich\r\n", asked);
@@ -87,9 +109,16 @@ public sealed class RenderingTests
     [Fact]
     public void Control_characters_in_untrusted_text_are_escaped()
     {
-        Assert.Equal("CREATE TABLE t(\n\ta, b\\x1b[2J\\x9b1m)\r\n", PlainText.Of("CREATE TABLE t(\n\ta, b\e[2J\u009b1m)\r\n"));
+        Assert.Equal(
+            "CREATE TABLE t(\n\ta, b\\x1b[2J\\x9b1m)\r\n",
+            PlainText.Of("CREATE TABLE t(\n\ta, b\e[2J\u009b1m)\r\n")
+        );
         Assert.Equal("kept\\x0dgone", PlainText.Of("kept\rgone"));
-        Assert.Contains("no such table: x\\x1b[31m", FailureText.ForPeople(new Failure(FailureCode.Sql, "no such table: x\e[31m")), StringComparison.Ordinal);
+        Assert.Contains(
+            "no such table: x\\x1b[31m",
+            FailureText.ForPeople(new Failure(FailureCode.Sql, "no such table: x\e[31m")),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -97,14 +126,23 @@ public sealed class RenderingTests
     {
         SqlRows rows = Rows(
             ["v"],
-            SqlValue.Null, SqlValue.FromInteger(long.MaxValue), SqlValue.FromReal(1), SqlValue.FromReal(double.PositiveInfinity),
-            SqlValue.FromText("a\"ü"), SqlValue.FromBlob(new byte[] { 1, 2 }));
+            SqlValue.Null,
+            SqlValue.FromInteger(long.MaxValue),
+            SqlValue.FromReal(1),
+            SqlValue.FromReal(double.PositiveInfinity),
+            SqlValue.FromText("a\"ü"),
+            SqlValue.FromBlob(new byte[] { 1, 2 })
+        );
 
-        string json = AnswerText.Json("QueryResult", new SqlAnswer([rows], 5, null), writer => writer.WriteNumber("index", 7));
+        string json = AnswerText.Json("QueryResult", new SqlAnswer([rows], 5, null), writer =>
+            writer.WriteNumber("index", 7)
+        );
 
         Assert.Equal(
-            """{"apiVersion":"v1","kind":"QueryResult","columns":["v"],"types":["INTEGER"],"rows":[[null],[9223372036854775807],[1.0],[{"$real":"Inf"}],["a\"ü"],[{"$blob":"AQI="}]],"index":7}""" + "\n",
-            json);
+            """{"apiVersion":"v1","kind":"QueryResult","columns":["v"],"types":["INTEGER"],"rows":[[null],[9223372036854775807],[1.0],[{"$real":"Inf"}],["a\"ü"],[{"$blob":"AQI="}]],"index":7}"""
+                + "\n",
+            json
+        );
     }
 
     [Fact]
@@ -123,7 +161,10 @@ public sealed class RenderingTests
     {
         SqlRows one = Rows(["n"], SqlValue.FromInteger(1));
 
-        Assert.Equal("N\n1\n\nN\n1\n", AnswerText.Rows(new SqlAnswer([one, new SqlChange(1, 1, 1), one], 5, null), TableFormat.Plain));
+        Assert.Equal(
+            "N\n1\n\nN\n1\n",
+            AnswerText.Rows(new SqlAnswer([one, new SqlChange(1, 1, 1), one], 5, null), TableFormat.Plain)
+        );
     }
 
     [Fact]
@@ -131,8 +172,14 @@ public sealed class RenderingTests
     {
         var answer = new SqlAnswer([new SqlChange(0, 1, 3), new SqlChange(0, 1, 4)], 5, null);
 
-        Assert.Equal("2 rows changed, last id 4; committed at index 4,218, 3.1 ms", CommandVerb.Summarize(answer, 4218, TimeSpan.FromMilliseconds(3.1)));
-        Assert.Equal("0 rows changed; committed at index 1, 1.0 ms", CommandVerb.Summarize(new SqlAnswer([], 5, null), 1, TimeSpan.FromMilliseconds(1)));
+        Assert.Equal(
+            "2 rows changed, last id 4; committed at index 4,218, 3.1 ms",
+            CommandVerb.Summarize(answer, 4218, TimeSpan.FromMilliseconds(3.1))
+        );
+        Assert.Equal(
+            "0 rows changed; committed at index 1, 1.0 ms",
+            CommandVerb.Summarize(new SqlAnswer([], 5, null), 1, TimeSpan.FromMilliseconds(1))
+        );
     }
 
     [Fact]
@@ -152,7 +199,8 @@ public sealed class RenderingTests
             next: start n4 again. If its machine is lost, remove it: graft member remove n4
 
             """,
-            StatusText.ForPeople(new ClusterId(42), View(3), MemberHealth.None, TableFormat.Plain));
+            StatusText.ForPeople(new ClusterId(42), View(3), MemberHealth.None, TableFormat.Plain)
+        );
     }
 
     [Theory]
@@ -173,7 +221,12 @@ public sealed class RenderingTests
     {
         MembersView view = View(3);
 
-        ClusterHealth health = ClusterHealth.Of(view with { Members = view.Members.SetItem(2, view.Members[2] with { Phase = CatchUpPhase.Unheard }) });
+        ClusterHealth health = ClusterHealth.Of(
+            view with
+            {
+                Members = view.Members.SetItem(2, view.Members[2] with { Phase = CatchUpPhase.Unheard }),
+            }
+        );
 
         Assert.Equal(("DEGRADED", 2), (health.Word, health.Up));
     }
@@ -184,7 +237,10 @@ public sealed class RenderingTests
         MembersView view = View(3);
         MemberView gone = view.Members[2] with
         {
-            Phase = CatchUpPhase.Unheard, IsReachable = false, Match = LogIndex.Zero, Lag = 4217,
+            Phase = CatchUpPhase.Unheard,
+            IsReachable = false,
+            Match = LogIndex.Zero,
+            Lag = 4217,
         };
 
         string table = MembersText.Table(view with { Members = view.Members.SetItem(2, gone) }, TableFormat.Plain);
@@ -196,13 +252,31 @@ public sealed class RenderingTests
     public void A_list_has_the_columns_that_are_asked_for_or_that_there_is_room_for()
     {
         string[] header = ["node", "?>index", "?seen", "+trails by"];
-        string[][] rows = [["ann", "1,234", "now", "0"]];
+        string[][] rows =
+        [
+            ["ann", "1,234", "now", "0"],
+        ];
 
         Assert.Equal("NODE  INDEX  SEEN\nann   1,234  now\n", TableFormat.Plain.Of(header, rows));
-        Assert.Equal("NODE\nann\n(2 columns hidden, use -o wide)\n", (TableFormat.Plain with { Screen = static () => (8, 25) }).Of(header, rows));
-        Assert.Equal("NODE  INDEX  SEEN  TRAILS BY\nann   1,234  now   0\n", (TableFormat.Plain with { Format = OutputFormat.Wide, Screen = static () => (8, 25) }).Of(header, rows));
-        Assert.Equal("trails_by,index\r\n0,1234\r\n", (TableFormat.Plain with { Format = OutputFormat.Csv, Columns = ["Trails-By", "index"] }).Of(header, rows));
-        Assert.Contains("there is no column 'nod'", Assert.Throws<FailureException>(() => (TableFormat.Plain with { Columns = ["nod"] }).Of(header, rows)).Message, StringComparison.Ordinal);
+        Assert.Equal(
+            "NODE\nann\n(2 columns hidden, use -o wide)\n",
+            (TableFormat.Plain with { Screen = static () => (8, 25) }).Of(header, rows)
+        );
+        Assert.Equal(
+            "NODE  INDEX  SEEN  TRAILS BY\nann   1,234  now   0\n",
+            (TableFormat.Plain with { Format = OutputFormat.Wide, Screen = static () => (8, 25) }).Of(header, rows)
+        );
+        Assert.Equal(
+            "trails_by,index\r\n0,1234\r\n",
+            (TableFormat.Plain with { Format = OutputFormat.Csv, Columns = ["Trails-By", "index"] }).Of(header, rows)
+        );
+        Assert.Contains(
+            "there is no column 'nod'",
+            Assert
+                .Throws<FailureException>(() => (TableFormat.Plain with { Columns = ["nod"] }).Of(header, rows))
+                .Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -228,7 +302,8 @@ public sealed class RenderingTests
     {
         Assert.Equal(
             "2026-11-21T12:00:31Z HEALTHY leader=127.0.0.1:8080 term=7 index=4217 tolerance=1 maxlag=801",
-            StatusText.Line(new DateTimeOffset(2026, 11, 21, 12, 0, 31, TimeSpan.Zero), View(3), MemberHealth.None));
+            StatusText.Line(new DateTimeOffset(2026, 11, 21, 12, 0, 31, TimeSpan.Zero), View(3), MemberHealth.None)
+        );
     }
 
     [Fact]
@@ -240,11 +315,20 @@ public sealed class RenderingTests
 
         Assert.StartsWith("c2a  NO QUORUM  1/3 voters up, 2 needed\n", shown, StringComparison.Ordinal);
         Assert.Contains("--consistency stale", shown, StringComparison.Ordinal);
-        Assert.Contains("see whether 127.0.0.1:2 and 127.0.0.1:3 run, also at another address: graft help no-quorum", shown, StringComparison.Ordinal);
+        Assert.Contains(
+            "see whether 127.0.0.1:2 and 127.0.0.1:3 run, also at another address: graft help no-quorum",
+            shown,
+            StringComparison.Ordinal
+        );
         Assert.Equal("CRITICAL no-quorum: 1/3 voters up, 2 needed", StatusText.Check(ClusterHealth.Of(view)));
         using JsonDocument json = JsonDocument.Parse(StatusText.Json(new ClusterId(42), view));
         Assert.Equal("no-quorum", json.RootElement.GetProperty("health").GetString());
-        Assert.Equal([true, false, false], json.RootElement.GetProperty("members").EnumerateArray().Select(static member => member.GetProperty("reachable").GetBoolean()));
+        Assert.Equal(
+            [true, false, false],
+            json.RootElement.GetProperty("members")
+                .EnumerateArray()
+                .Select(static member => member.GetProperty("reachable").GetBoolean())
+        );
     }
 
     [Fact]
@@ -262,7 +346,11 @@ public sealed class RenderingTests
     {
         LeaderlessView view = Leaderless(3);
 
-        Assert.Contains("NO LEADER  3/3 voters up, 2 needed", StatusText.ForPeople(new ClusterId(42), view, TableFormat.Plain), StringComparison.Ordinal);
+        Assert.Contains(
+            "NO LEADER  3/3 voters up, 2 needed",
+            StatusText.ForPeople(new ClusterId(42), view, TableFormat.Plain),
+            StringComparison.Ordinal
+        );
         Assert.Equal("CRITICAL no-leader: 3/3 voters up, 2 needed", StatusText.Check(ClusterHealth.Of(view)));
     }
 
@@ -272,7 +360,11 @@ public sealed class RenderingTests
         using JsonDocument status = JsonDocument.Parse(StatusText.Json(new ClusterId(42), View(2), MemberHealth.None));
         Assert.Equal("degraded", status.RootElement.GetProperty("health").GetString());
         Assert.Equal("127.0.0.1:8081", status.RootElement.GetProperty("members")[1].GetProperty("address").GetString());
-        Assert.Contains("\nn3,follower,yes,127.0.0.1:8082,4215,2,60 ms\r\n", MembersText.Table(View(2), TableFormat.Plain with { Format = OutputFormat.Csv }), StringComparison.Ordinal);
+        Assert.Contains(
+            "\nn3,follower,yes,127.0.0.1:8082,4215,2,60 ms\r\n",
+            MembersText.Table(View(2), TableFormat.Plain with { Format = OutputFormat.Csv }),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -286,7 +378,11 @@ public sealed class RenderingTests
         Assert.True(peer.GetProperty("Active").GetBoolean());
         Assert.False(json.RootElement.GetProperty("Peers").GetProperty("n4").GetProperty("Active").GetBoolean());
         Assert.Equal("n1", json.RootElement.GetProperty("LeaderId").GetString());
-        Assert.Contains("\n\t\"Peers\": {\n\t\t\"n1\": {", ConfigurationVerb.Render(View(3), isIndented: true), StringComparison.Ordinal);
+        Assert.Contains(
+            "\n\t\"Peers\": {\n\t\t\"n1\": {",
+            ConfigurationVerb.Render(View(3), isIndented: true),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -300,7 +396,9 @@ public sealed class RenderingTests
     [Fact]
     public void An_unknown_member_is_rejected_with_the_member_list()
     {
-        Failure failure = Assert.Throws<FailureException>(() => NodeNames.FindMember(View(3), "127.0.0.1:9999")).Failure;
+        Failure failure = Assert
+            .Throws<FailureException>(() => NodeNames.FindMember(View(3), "127.0.0.1:9999"))
+            .Failure;
 
         Assert.Equal(FailureCode.Refused, failure.Code);
         Assert.Equal(["members: 127.0.0.1:8080, 127.0.0.1:8081, 127.0.0.1:8082, n4"], failure.Facts);
@@ -311,8 +409,10 @@ public sealed class RenderingTests
 
     private static MembersView View(int up)
     {
-        Membership membership = Membership.Of(
-            [.. new ulong[] { 1, 2, 3 }.Select(id => new Member(new NodeId(id), MemberRole.Voter)), new Member(new NodeId(4), MemberRole.Learner)]);
+        Membership membership = Membership.Of([
+            .. new ulong[] { 1, 2, 3 }.Select(id => new Member(new NodeId(id), MemberRole.Voter)),
+            new Member(new NodeId(4), MemberRole.Learner),
+        ]);
         ImmutableArray<MemberView> members =
         [
             Member(1, "127.0.0.1:8080", 4217, 0, true),
@@ -320,18 +420,27 @@ public sealed class RenderingTests
             Member(3, "127.0.0.1:8082", 4215, 60, up >= 3),
             Member(4, "", 3416, 14_200, false),
         ];
-        return new MembersView(new NodeId(1), new Term(7), new LogIndex(12), new LogIndex(4217), membership, IsChanging: false, members);
+        return new MembersView(
+            new NodeId(1),
+            new Term(7),
+            new LogIndex(12),
+            new LogIndex(4217),
+            membership,
+            IsChanging: false,
+            members
+        );
 
-        MemberView Member(ulong id, string address, ulong match, int silent, bool isUp) => new()
-        {
-            Member = membership.Find(new NodeId(id))!.Value,
-            Address = address,
-            Phase = CatchUpPhase.CaughtUp,
-            Match = new LogIndex(match),
-            Lag = 4217 - match,
-            SilentFor = TimeSpan.FromMilliseconds(silent),
-            IsReachable = isUp,
-        };
+        MemberView Member(ulong id, string address, ulong match, int silent, bool isUp) =>
+            new()
+            {
+                Member = membership.Find(new NodeId(id))!.Value,
+                Address = address,
+                Phase = CatchUpPhase.CaughtUp,
+                Match = new LogIndex(match),
+                Lag = 4217 - match,
+                SilentFor = TimeSpan.FromMilliseconds(silent),
+                IsReachable = isUp,
+            };
     }
 
     // Only the first `up` of the three members respond.
@@ -339,6 +448,14 @@ public sealed class RenderingTests
     {
         var seen = new GroupInfo(new Term(7), null, new LogIndex(4217), new LogIndex(3), Membership.Of(1, 2, 3), []);
         return new LeaderlessView(
-            seen, [.. seen.Membership.Members.ToArray().Select((member, i) => new LeaderlessView.Row(member, "", $"127.0.0.1:{i + 1}", i < up ? seen : null))]);
+            seen,
+            [
+                .. seen
+                    .Membership.Members.ToArray()
+                    .Select(
+                        (member, i) => new LeaderlessView.Row(member, "", $"127.0.0.1:{i + 1}", i < up ? seen : null)
+                    ),
+            ]
+        );
     }
 }

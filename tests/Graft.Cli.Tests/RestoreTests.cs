@@ -20,7 +20,11 @@ public sealed class RestoreTests
         {
             await File.WriteAllTextAsync(file, text, TestContext.Current.CancellationToken);
 
-            Assert.Contains("it makes no table", (await new TestTerminal().ExpectAsync(6, "restore", file, "--yes")).Talk, StringComparison.Ordinal);
+            Assert.Contains(
+                "it makes no table",
+                (await new TestTerminal().ExpectAsync(6, "restore", file, "--yes")).Talk,
+                StringComparison.Ordinal
+            );
         }
         finally
         {
@@ -56,10 +60,17 @@ public sealed class RestoreTests
                     Found = true,
                     ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
                 },
-                TestContext.Current.CancellationToken);
+                TestContext.Current.CancellationToken
+            );
 
             TestTerminal restored = await new TestTerminal().ExpectAsync(
-                0, "restore", packed, "--yes", "-c", server.Address.ToString());
+                0,
+                "restore",
+                packed,
+                "--yes",
+                "-c",
+                server.Address.ToString()
+            );
 
             Assert.Contains("1 table, 2 rows", restored.Out, StringComparison.Ordinal);
         }
@@ -82,15 +93,24 @@ public sealed class RestoreTests
                 Found = true,
                 ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
             };
-            await using GraftServer server = await GraftServer.StartAsync(options, TestContext.Current.CancellationToken);
+            await using GraftServer server = await GraftServer.StartAsync(
+                options,
+                TestContext.Current.CancellationToken
+            );
             string peer = server.Address.ToString();
             string database = Path.Combine(directory, "wide.db");
             DatabaseFile.Make(database, "PRAGMA encoding='UTF-16le'; CREATE TABLE t(a)");
             string migration = Path.Combine(directory, "migration.sql");
 
             // Too large for one request. A file that drops a table is imported atomically.
-            string rows = string.Concat(Enumerable.Repeat($"INSERT INTO t VALUES ('{new string('x', 100_000)}');\n", 12));
-            await File.WriteAllTextAsync(migration, $"PRAGMA foreign_keys=OFF;\nCREATE TABLE t(a);\n{rows}DROP TABLE t;\nINSERT INTO missing VALUES (1);\n", TestContext.Current.CancellationToken);
+            string rows = string.Concat(
+                Enumerable.Repeat($"INSERT INTO t VALUES ('{new string('x', 100_000)}');\n", 12)
+            );
+            await File.WriteAllTextAsync(
+                migration,
+                $"PRAGMA foreign_keys=OFF;\nCREATE TABLE t(a);\n{rows}DROP TABLE t;\nINSERT INTO missing VALUES (1);\n",
+                TestContext.Current.CancellationToken
+            );
 
             TestTerminal tried = await new TestTerminal().ExpectAsync(6, "restore", database, "--dry-run", "-c", peer);
             TestTerminal restored = await new TestTerminal().ExpectAsync(6, "restore", database, "--yes", "-c", peer);
@@ -126,16 +146,27 @@ public sealed class RestoreTests
                 ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
             };
             await using GraftServer server = await GraftServer.StartAsync(
-                options, TestContext.Current.CancellationToken);
+                options,
+                TestContext.Current.CancellationToken
+            );
             string database = Path.Combine(directory, "orders.db");
             DatabaseFile.Make(
                 database,
                 "PRAGMA foreign_keys=OFF; CREATE TABLE buyers(id INTEGER PRIMARY KEY);"
-                + "CREATE TABLE orders(buyer REFERENCES buyers); INSERT INTO orders VALUES (1), (2);"
-                + "CREATE TABLE notes(text); CREATE TABLE pins(note REFERENCES notes(text))");
+                    + "CREATE TABLE orders(buyer REFERENCES buyers); INSERT INTO orders VALUES (1), (2);"
+                    + "CREATE TABLE notes(text); CREATE TABLE pins(note REFERENCES notes(text))"
+            );
 
             TestTerminal restored = await new TestTerminal().ExpectAsync(
-                0, "restore", database, "--yes", "-c", server.Address.ToString(), "--timeout", "1m");
+                0,
+                "restore",
+                database,
+                "--yes",
+                "-c",
+                server.Address.ToString(),
+                "--timeout",
+                "1m"
+            );
 
             string[] told = restored.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries);
             Assert.Equal(isEnforced ? 3 : 0, told.Length);
@@ -147,7 +178,8 @@ public sealed class RestoreTests
                         "  rows of orders that refer to missing rows of buyers: 2",
                     ]
                     : [],
-                told.Take(2));
+                told.Take(2)
+            );
             const string Unclear = "  the foreign keys of pins can't be checked: ";
             Assert.All(told.Skip(2), static line => Assert.StartsWith(Unclear, line, StringComparison.Ordinal));
         }

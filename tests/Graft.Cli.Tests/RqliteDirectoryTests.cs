@@ -10,7 +10,14 @@ public sealed class RqliteDirectoryTests
         {
             await File.WriteAllTextAsync(Path.Join(path, "raft.db"), "", TestContext.Current.CancellationToken);
 
-            TestTerminal graft = await new TestTerminal().ExpectAsync(6, "start", "127.0.0.1:0", "--bootstrap", "--data", path);
+            TestTerminal graft = await new TestTerminal().ExpectAsync(
+                6,
+                "start",
+                "127.0.0.1:0",
+                "--bootstrap",
+                "--data",
+                path
+            );
 
             Assert.Contains("holds a node of rqlite", graft.Talk, StringComparison.Ordinal);
             Assert.Contains("graft restore rqlite.db", graft.Talk, StringComparison.Ordinal);

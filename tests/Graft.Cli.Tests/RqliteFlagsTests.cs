@@ -8,18 +8,47 @@ public sealed class RqliteFlagsTests
     public void Every_suggested_flag_exists_on_start()
     {
         System.CommandLine.RootCommand root = GraftTree.Build(new Globals(), new TestTerminal().Terminal);
-        string[] known = [.. root.Subcommands.Single(static command => command.Name == "start").Options.Concat(root.Options).SelectMany(static option => option.Aliases.Append(option.Name))];
+        string[] known =
+        [
+            .. root
+                .Subcommands.Single(static command => command.Name == "start")
+                .Options.Concat(root.Options)
+                .SelectMany(static option => option.Aliases.Append(option.Name)),
+        ];
 
-        Assert.All(RqliteFlags.All.Values.Select(static advice => advice.Split(' ')[0]).Where(static word => word.StartsWith('-')), word => Assert.Contains(word, known));
+        Assert.All(
+            RqliteFlags
+                .All.Values.Select(static advice => advice.Split(' ')[0])
+                .Where(static word => word.StartsWith('-')),
+            word => Assert.Contains(word, known)
+        );
     }
 
     [Theory]
-    [InlineData("'-http-addr' is no flag of graft start rqlite's -http-addr is here: the address itself", "start", "-http-addr", "localhost:4001")]
-    [InlineData("rqlite's -raft-addr is here: the address itself", "start", "-http-addr", "localhost:4001", "-raft-addr", "localhost:4002", "node.1")]
+    [InlineData(
+        "'-http-addr' is no flag of graft start rqlite's -http-addr is here: the address itself",
+        "start",
+        "-http-addr",
+        "localhost:4001"
+    )]
+    [InlineData(
+        "rqlite's -raft-addr is here: the address itself",
+        "start",
+        "-http-addr",
+        "localhost:4001",
+        "-raft-addr",
+        "localhost:4002",
+        "node.1"
+    )]
     [InlineData("rqlite's --node-id is here: --name NAME", "start", "--node-id=1", "node.1")]
     [InlineData("try: graft help from-rqlite", "start", "-fk")]
     [InlineData("'-data' is no flag of graft start it has two hyphens: --data", "start", "-data", "node.1")]
-    [InlineData("'-cluster' is no flag of graft status it has two hyphens: --cluster", "status", "-cluster", "127.0.0.1:1")]
+    [InlineData(
+        "'-cluster' is no flag of graft status it has two hyphens: --cluster",
+        "status",
+        "-cluster",
+        "127.0.0.1:1"
+    )]
     [InlineData("'-host' is no flag of graft status a flag of more than one letter has two hyphens", "status", "-host")]
     public async Task An_rqlite_style_flag_is_rejected_with_its_equivalent(string expected, params string[] typed)
     {
@@ -32,7 +61,15 @@ public sealed class RqliteFlagsTests
     [Fact]
     public async Task Attached_short_flag_values_and_hyphenated_values_are_accepted()
     {
-        Assert.Contains("\"code\":\"usage\"", (await new TestTerminal().ExpectAsync(2, "statu", "-ojson")).Error, StringComparison.Ordinal);
-        Assert.Contains("there is no file '-http'", (await new TestTerminal().ExpectAsync(2, "command", "-f", "-http")).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"code\":\"usage\"",
+            (await new TestTerminal().ExpectAsync(2, "statu", "-ojson")).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "there is no file '-http'",
+            (await new TestTerminal().ExpectAsync(2, "command", "-f", "-http")).Error,
+            StringComparison.Ordinal
+        );
     }
 }

@@ -81,7 +81,8 @@ public sealed class RunTests
         Assert.Contains(
             expected,
             Assert.Throws<FailureException>(() => Read(typed)).Failure.Message,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void An_archive_from_the_environment_is_refused()
@@ -90,13 +91,19 @@ public sealed class RunTests
 
         Assert.Equal(
             "GRAFT_ARCHIVE: graft run doesn't support an archive",
-            Assert.Throws<FailureException>(() => Read(terminal, "--database", "a.db", "--", "x")).Failure.Message);
+            Assert.Throws<FailureException>(() => Read(terminal, "--database", "a.db", "--", "x")).Failure.Message
+        );
     }
 
     [Fact]
     public void The_doctor_does_not_count_an_archive_as_a_backup_of_the_program()
     {
-        var vitals = new NodeVitals { Archive = "/backups", Program = "site", IsProgramUp = true };
+        var vitals = new NodeVitals
+        {
+            Archive = "/backups",
+            Program = "site",
+            IsProgramUp = true,
+        };
         var checks = new Checks();
         (string, NodeReport)[] reports = [("ann", new NodeReport(vitals, TimeSpan.Zero, TimeSpan.Zero))];
 

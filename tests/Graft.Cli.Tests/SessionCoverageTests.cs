@@ -23,20 +23,27 @@ public sealed partial class SessionCoverageTests
     private static readonly RootCommand Root = GraftTree.Build(new Globals(), new TestTerminal().Terminal);
 
     private static readonly (CommandResult Typed, bool IsJson, bool IsSuccess)[] Runs =
-        [.. Directory.EnumerateFiles(Path.Join(SourceTree.Root, "tests", "Graft.EndToEnd.Tests", "Sessions"), "*.txt").SelectMany(RunsOf)];
+    [
+        .. Directory
+            .EnumerateFiles(Path.Join(SourceTree.Root, "tests", "Graft.EndToEnd.Tests", "Sessions"), "*.txt")
+            .SelectMany(RunsOf),
+    ];
 
     [Fact]
     public void Sessions_cover_success_and_failure_of_every_command_in_text_and_JSON()
     {
-        HashSet<(Command, bool, bool)> seen = [.. Runs.Select(static run => (run.Typed.Command, run.IsJson, run.IsSuccess))];
+        HashSet<(Command, bool, bool)> seen =
+        [
+            .. Runs.Select(static run => (run.Typed.Command, run.IsJson, run.IsSuccess)),
+        ];
 
         string[] missing =
         [
             .. from command in CommandsBelow(Root)
-               from isJson in Either
-               from isSuccess in Either
-               where !seen.Contains((command, isJson, isSuccess)) && !(isSuccess && PathOf(command) == Refusal)
-               select $"{PathOf(command)}{(isJson ? " --json" : "")} {(isSuccess ? "as it works" : "as it fails")}",
+            from isJson in Either
+            from isSuccess in Either
+            where !seen.Contains((command, isJson, isSuccess)) && !(isSuccess && PathOf(command) == Refusal)
+            select $"{PathOf(command)}{(isJson ? " --json" : "")} {(isSuccess ? "as it works" : "as it fails")}",
         ];
 
         Assert.True(missing.Length == 0, $"No session has\n{string.Join('\n', missing)}");
@@ -45,16 +52,19 @@ public sealed partial class SessionCoverageTests
     [Fact]
     public void Sessions_cover_success_and_failure_of_every_flag()
     {
-        HashSet<(Option, bool)> seen = [.. Runs.SelectMany(run => FlagsOf(run.Typed).Select(flag => (flag, run.IsSuccess)))];
+        HashSet<(Option, bool)> seen =
+        [
+            .. Runs.SelectMany(run => FlagsOf(run.Typed).Select(flag => (flag, run.IsSuccess))),
+        ];
 
         string[] missing =
         [
             .. from owner in CommandsBelow(Root).Append(Root)
-               from flag in owner.Options
-               where !flag.Hidden
-               from isSuccess in Either
-               where !seen.Contains((flag, isSuccess)) && !(flag.Name is "--help" or "--version")
-               select $"{PathOf(owner)} {flag.Name} {(isSuccess ? "as it works" : "as it fails")}",
+            from flag in owner.Options
+            where !flag.Hidden
+            from isSuccess in Either
+            where !seen.Contains((flag, isSuccess)) && !(flag.Name is "--help" or "--version")
+            select $"{PathOf(owner)} {flag.Name} {(isSuccess ? "as it works" : "as it fails")}",
         ];
 
         Assert.True(missing.Length == 0, $"No session has\n{string.Join('\n', missing.Distinct())}");
@@ -67,22 +77,38 @@ public sealed partial class SessionCoverageTests
         foreach (string command in commands.Skip(1))
         {
             string[] lines = command.TrimEnd('\n').Split('\n');
-            int code = ExitCode().Match(lines[^1]) is { Success: true } found ? int.Parse(found.Groups["code"].Value, CultureInfo.InvariantCulture) : 0;
+            int code = ExitCode().Match(lines[^1]) is { Success: true } found
+                ? int.Parse(found.Groups["code"].Value, CultureInfo.InvariantCulture)
+                : 0;
             foreach (Match typed in Typed().Matches(lines[0]))
             {
-                ParseResult parsed = Root.Parse([.. Word().Matches(typed.Groups["words"].Value).Select(static word => word.Value.Trim('\'', '"'))]);
-                yield return (parsed.CommandResult, Invocation.WantsJson(parsed, new Globals(), new TestTerminal().Terminal) || parsed.Tokens.Any(static token => token.Value is "--json" or "jsonl"), Successes.Contains(code));
+                ParseResult parsed = Root.Parse([
+                    .. Word().Matches(typed.Groups["words"].Value).Select(static word => word.Value.Trim('\'', '"')),
+                ]);
+                yield return (
+                    parsed.CommandResult,
+                    Invocation.WantsJson(parsed, new Globals(), new TestTerminal().Terminal)
+                        || parsed.Tokens.Any(static token => token.Value is "--json" or "jsonl"),
+                    Successes.Contains(code)
+                );
             }
         }
     }
 
     private static IEnumerable<Option> FlagsOf(CommandResult typed) =>
-        typed.Children.OfType<OptionResult>().Where(static flag => !flag.Implicit).Select(static flag => flag.Option).Concat(typed.Parent is CommandResult parent ? FlagsOf(parent) : []);
+        typed
+            .Children.OfType<OptionResult>()
+            .Where(static flag => !flag.Implicit)
+            .Select(static flag => flag.Option)
+            .Concat(typed.Parent is CommandResult parent ? FlagsOf(parent) : []);
 
     private static IEnumerable<Command> CommandsBelow(Command parent) =>
-        parent.Subcommands.SelectMany(static command => CommandsBelow(command).Concat(command.Action is null ? [] : [command]));
+        parent.Subcommands.SelectMany(static command =>
+            CommandsBelow(command).Concat(command.Action is null ? [] : [command])
+        );
 
-    private static string PathOf(Command command) => command.Parents.OfType<Command>().FirstOrDefault() is { } parent ? $"{PathOf(parent)} {command.Name}" : "graft";
+    private static string PathOf(Command command) =>
+        command.Parents.OfType<Command>().FirstOrDefault() is { } parent ? $"{PathOf(parent)} {command.Name}" : "graft";
 
     [GeneratedRegex(@"\n\$ ", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex Prompt();
@@ -91,7 +117,11 @@ public sealed partial class SessionCoverageTests
     private static partial Regex ExitCode();
 
     // Matches up to the next shell operator.
-    [GeneratedRegex(@"(^|[ (])graft (?<words>([^|;&<>""']|""[^""]*""|'[^']*')*)", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
+    [GeneratedRegex(
+        @"(^|[ (])graft (?<words>([^|;&<>""']|""[^""]*""|'[^']*')*)",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Typed();
 
     [GeneratedRegex(@"(""[^""]*""|'[^']*'|[^ ""'])+", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]

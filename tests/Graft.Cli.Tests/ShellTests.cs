@@ -8,8 +8,14 @@ public sealed class ShellTests
     [InlineData("SELECT 1; SELECT 2;", "SELECT 1;")]
     [InlineData("SELECT ';', \"a;b\", `;`, [;], 'it''s;'; x", "SELECT ';', \"a;b\", `;`, [;], 'it''s;';")]
     [InlineData("-- a;\nSELECT /* b; */ 1; x", "-- a;\nSELECT /* b; */ 1;")]
-    [InlineData("CREATE TRIGGER t AFTER INSERT ON a BEGIN DELETE FROM b; DELETE FROM c; END; x", "CREATE TRIGGER t AFTER INSERT ON a BEGIN DELETE FROM b; DELETE FROM c; END;")]
-    [InlineData("create temp trigger t begin select case when 1 then 2 end; end; x", "create temp trigger t begin select case when 1 then 2 end; end;")]
+    [InlineData(
+        "CREATE TRIGGER t AFTER INSERT ON a BEGIN DELETE FROM b; DELETE FROM c; END; x",
+        "CREATE TRIGGER t AFTER INSERT ON a BEGIN DELETE FROM b; DELETE FROM c; END;"
+    )]
+    [InlineData(
+        "create temp trigger t begin select case when 1 then 2 end; end; x",
+        "create temp trigger t begin select case when 1 then 2 end; end;"
+    )]
     [InlineData("EXPLAIN CREATE TRIGGER t BEGIN SELECT 1; END; x", "EXPLAIN CREATE TRIGGER t BEGIN SELECT 1; END;")]
     [InlineData("CREATE TABLE trigger(x); x", "CREATE TABLE trigger(x);")]
     public void A_statement_ends_where_SQLite_ends_it(string text, string expected)
@@ -24,7 +30,8 @@ public sealed class ShellTests
     [InlineData("CREATE UNIQUE INDEX i ON t(a)", true)]
     [InlineData("INSERT INTO t VALUES (1); -- more\nanalyze", true)]
     [InlineData("INSERT INTO t VALUES ('CREATE INDEX'); UPDATE t SET a=1", false)]
-    public void A_statement_that_builds_an_index_is_waited_for(string sql, bool isLong) => Assert.Equal(isLong, LongRequests.ScansWholeTable(sql));
+    public void A_statement_that_builds_an_index_is_waited_for(string sql, bool isLong) =>
+        Assert.Equal(isLong, LongRequests.ScansWholeTable(sql));
 
     [Theory]
     [InlineData("PRAGMA foreign_keys=OFF;", false)]
@@ -34,7 +41,8 @@ public sealed class ShellTests
     [InlineData("PRAGMA foreign_keys", null)]
     [InlineData("PRAGMA foreign_key_check", null)]
     [InlineData("SELECT 'PRAGMA foreign_keys=OFF'", null)]
-    public void Foreign_key_pragmas_are_detected(string sql, bool? expected) => Assert.Equal(expected, SqlScript.SwitchesForeignKeys(sql));
+    public void Foreign_key_pragmas_are_detected(string sql, bool? expected) =>
+        Assert.Equal(expected, SqlScript.SwitchesForeignKeys(sql));
 
     [Theory]
     [InlineData("SELECT 1")]
@@ -57,7 +65,8 @@ public sealed class ShellTests
     [InlineData("SELECT 1; /* a; */", false)]
     [InlineData("SELECT '/*'", false)]
     [InlineData("-- /*\n", false)]
-    public void A_comment_may_have_several_lines(string text, bool isOpen) => Assert.Equal(isOpen, SqlScript.EndsInComment(text));
+    public void A_comment_may_have_several_lines(string text, bool isOpen) =>
+        Assert.Equal(isOpen, SqlScript.EndsInComment(text));
 
     [Theory]
     [InlineData(" -- x\n /* y */ ; select 1", "SELECT")]
@@ -73,7 +82,9 @@ public sealed class ShellTests
     [Theory]
     [InlineData("WITH a AS (SELECT 1) SELECT * FROM a", false)]
     [InlineData(
-        "with recursive a(i) as (values (1)), \"insert into\"(b) as not materialized (select 2) values (3)", false)]
+        "with recursive a(i) as (values (1)), \"insert into\"(b) as not materialized (select 2) values (3)",
+        false
+    )]
     [InlineData("WITH replace AS (SELECT 1) /* DELETE */ SELECT * FROM replace", false)]
     [InlineData("WITH a AS (SELECT 1) INSERT INTO t SELECT * FROM a", true)]
     [InlineData("with a as (select 1) replace into t select * from a", true)]
@@ -97,10 +108,16 @@ public sealed class ShellTests
 
     [Fact]
     public void Import_leaves_out_lines_by_the_flag_that_sqlite3_has() =>
-        Assert.Equal(["import", "--csv", "--skip-lines", "1", "k.csv", "k"], DotCommands.ToGraft([".import", "--csv", "--skip", "1", "k.csv", "k"]));
+        Assert.Equal(
+            ["import", "--csv", "--skip-lines", "1", "k.csv", "k"],
+            DotCommands.ToGraft([".import", "--csv", "--skip", "1", "k.csv", "k"])
+        );
 
     [Theory]
-    [InlineData("box", "+-----+------+\n| id  | name |\n+-----+------+\n|   1 | a|b  |\n|  20 | NULL |\n+-----+------+\n")]
+    [InlineData(
+        "box",
+        "+-----+------+\n| id  | name |\n+-----+------+\n|   1 | a|b  |\n|  20 | NULL |\n+-----+------+\n"
+    )]
     [InlineData("table", "ID  NAME\n 1  a|b\n20  NULL\n")]
     [InlineData("csv", "id,name\r\n1,a|b\r\n20,\r\n")]
     [InlineData("json", "[{\"id\":1,\"name\":\"a|b\"},{\"id\":20,\"name\":null}]\n")]
@@ -115,7 +132,8 @@ public sealed class ShellTests
             [new SqlColumn("id", "INTEGER", "users"), new SqlColumn("name", "TEXT", "users")],
             new[] { SqlValue.FromInteger(1), SqlValue.FromText("a|b"), SqlValue.FromInteger(20), SqlValue.Null },
             0,
-            0);
+            0
+        );
         var settings = new ShellSettings();
         DotCommands.Set(settings, [".mode", mode]);
 
@@ -131,9 +149,19 @@ public sealed class ShellTests
         Assert.Equal("", DotCommands.Set(settings, [".bail", "off"]));
         Assert.Equal("", DotCommands.Set(settings, [".nullvalue", "-"]));
         Assert.Equal("", DotCommands.Set(settings, [".consistency", "stale"]));
-        Assert.Equal("mode box, nullvalue '-', consistency local\nheaders off, timer on, changes off, plan off, echo off, bail off\n", DotCommands.Set(settings, [".show"]));
-        Assert.StartsWith("box; there are: box table", DotCommands.Set(settings, [".mode", "wide"]), StringComparison.Ordinal);
-        Assert.Equal(["did you mean: .tables"], Assert.Throws<FailureException>(() => DotCommands.Set(settings, [".tabels"])).Failure.Facts);
+        Assert.Equal(
+            "mode box, nullvalue '-', consistency local\nheaders off, timer on, changes off, plan off, echo off, bail off\n",
+            DotCommands.Set(settings, [".show"])
+        );
+        Assert.StartsWith(
+            "box; there are: box table",
+            DotCommands.Set(settings, [".mode", "wide"]),
+            StringComparison.Ordinal
+        );
+        Assert.Equal(
+            ["did you mean: .tables"],
+            Assert.Throws<FailureException>(() => DotCommands.Set(settings, [".tabels"])).Failure.Facts
+        );
         Assert.Throws<FailureException>(() => DotCommands.Set(settings, [".headers", "maybe"]));
         Assert.Equal("off; there are: on off\n", DotCommands.Set(settings, [".headers"]));
         Assert.Equal("", DotCommands.Set(settings, [".params", ":id=7"]));
@@ -145,9 +173,18 @@ public sealed class ShellTests
     [Fact]
     public void A_box_uses_the_configured_column_widths()
     {
-        var rows = new SqlRows(0, [new SqlColumn("id", "", ""), new SqlColumn("name", "", "")], new[] { SqlValue.FromInteger(1), SqlValue.FromText("lovelace") }, 0, 0);
+        var rows = new SqlRows(
+            0,
+            [new SqlColumn("id", "", ""), new SqlColumn("name", "", "")],
+            new[] { SqlValue.FromInteger(1), SqlValue.FromText("lovelace") },
+            0,
+            0
+        );
 
-        Assert.Equal("+-----+------+\n| id  | name |\n+-----+------+\n|   1 | love |\n+-----+------+\n", ShellText.Of(rows, new ShellSettings { Widths = [0, 4, 9] }));
+        Assert.Equal(
+            "+-----+------+\n| id  | name |\n+-----+------+\n|   1 | love |\n+-----+------+\n",
+            ShellText.Of(rows, new ShellSettings { Widths = [0, 4, 9] })
+        );
     }
 
     [Theory]
@@ -176,7 +213,9 @@ public sealed class ShellTests
         ConsoleKeyInfo again = new('\u0012', ConsoleKey.R, shift: false, alt: false, control: true);
 
         Assert.Null(search.Found);
-        Assert.All("sel", letter => Assert.True(search.Apply(new ConsoleKeyInfo(letter, ConsoleKey.None, false, false, false), line)));
+        Assert.All("sel", letter =>
+            Assert.True(search.Apply(new ConsoleKeyInfo(letter, ConsoleKey.None, false, false, false), line))
+        );
         Assert.Equal("select two;", search.Found);
         Assert.True(search.Apply(again, line));
         Assert.True(search.Apply(again, line));
@@ -198,7 +237,19 @@ public sealed class ShellTests
     [Fact]
     public void Keys_edit_the_line()
     {
-        EditLine line = Type("SELECT name FROM users", "Ctrl+A", "Delete", "s", "End", "Backspace", "Ctrl+W", "t", "Left", "Left", "x");
+        EditLine line = Type(
+            "SELECT name FROM users",
+            "Ctrl+A",
+            "Delete",
+            "s",
+            "End",
+            "Backspace",
+            "Ctrl+W",
+            "t",
+            "Left",
+            "Left",
+            "x"
+        );
 
         Assert.Equal("sELECT name FROMx t", line.Text);
         Assert.Equal(17, line.Cursor);
@@ -242,7 +293,9 @@ public sealed class ShellTests
     [Fact]
     public void Words_are_completed_from_keywords_names_and_dot_commands()
     {
-        var names = new ShellNames(new Dictionary<string, string[]> { ["users"] = ["id", "name"], ["orders"] = ["id", "user_id", "total"] });
+        var names = new ShellNames(
+            new Dictionary<string, string[]> { ["users"] = ["id", "name"], ["orders"] = ["id", "user_id", "total"] }
+        );
         string[] For(string typed) => ShellCompletion.For(typed, typed[(typed.LastIndexOf(' ') + 1)..], names);
 
         Assert.Equal(["select", "set"], For("se"));
@@ -277,7 +330,8 @@ public sealed class ShellTests
         // Any other escape sequence is passed through as individual keys.
         Assert.Equal("\e[Ay", string.Concat(Enumerable.Range(0, 4).Select(_ => reader.Next().Key.KeyChar)));
 
-        static ConsoleKeyInfo KeyOf(char letter) => new(letter, letter == '\e' ? ConsoleKey.Escape : ConsoleKey.None, false, false, false);
+        static ConsoleKeyInfo KeyOf(char letter) =>
+            new(letter, letter == '\e' ? ConsoleKey.Escape : ConsoleKey.None, false, false, false);
     }
 
     [Theory]
@@ -304,7 +358,10 @@ public sealed class ShellTests
 
             Assert.Equal(["SELECT 1,\n2;", "SELECT 3;"], HistoryFile.Of(graft.Terminal).Read());
             string path = Path.Join(home, ".local", "state", "graft", "history");
-            Assert.True(OperatingSystem.IsWindows() || File.GetUnixFileMode(path) == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
+            Assert.True(
+                OperatingSystem.IsWindows()
+                    || File.GetUnixFileMode(path) == (UnixFileMode.UserRead | UnixFileMode.UserWrite)
+            );
             graft.Variables["GRAFT_HISTORY"] = "off";
             Assert.Empty(HistoryFile.Of(graft.Terminal).Read());
         }
@@ -336,7 +393,11 @@ public sealed class ShellTests
     [Fact]
     public async Task An_unknown_mode_is_rejected()
     {
-        Assert.Contains("there is no mode 'wide'", (await new TestTerminal().ExpectAsync(2, "sql", "--mode", "wide", "SELECT 1")).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "there is no mode 'wide'",
+            (await new TestTerminal().ExpectAsync(2, "sql", "--mode", "wide", "SELECT 1")).Error,
+            StringComparison.Ordinal
+        );
     }
 
     private static EditLine Type(string text, params string[] keys)
@@ -359,7 +420,17 @@ public sealed class ShellTests
                 "Right" => ConsoleKey.RightArrow,
                 string other => Enum.Parse<ConsoleKey>(isLetter ? other.ToUpperInvariant() : other),
             };
-            ShellKeys.Apply(new ConsoleKeyInfo(isLetter ? name[0] : '\0', key, shift: false, alt: parts[0] == "Alt", control: parts[0] == "Ctrl"), line, history);
+            ShellKeys.Apply(
+                new ConsoleKeyInfo(
+                    isLetter ? name[0] : '\0',
+                    key,
+                    shift: false,
+                    alt: parts[0] == "Alt",
+                    control: parts[0] == "Ctrl"
+                ),
+                line,
+                history
+            );
         }
     }
 }

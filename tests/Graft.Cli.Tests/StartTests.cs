@@ -23,7 +23,15 @@ public sealed class StartTests
     [Fact]
     public void A_node_with_other_peers_joins_their_cluster()
     {
-        ServerOptions start = Read("start", "db2.example:8081", "-c", "db1.example:8080,db2.example:8081,[::1]:7000", "--learner", "--data", "x");
+        ServerOptions start = Read(
+            "start",
+            "db2.example:8081",
+            "-c",
+            "db1.example:8080,db2.example:8081,[::1]:7000",
+            "--learner",
+            "--data",
+            "x"
+        );
 
         Assert.False(start.Found);
         Assert.Equal(["db1.example:8080", "[::1]:7000"], start.Join.Select(each => each.ToString()));
@@ -32,16 +40,13 @@ public sealed class StartTests
     }
 
     [Theory]
-
     // Every node gets the same list. The first node bootstraps once the others have confirmed that they have no data.
     [InlineData(true, "b:1 c:1", "start", "a:1", "-c", "a:1,b:1,c:1")]
     [InlineData(false, "a:1 c:1", "start", "b:1", "-c", "a:1,b:1,c:1")]
     [InlineData(true, "b:1", "start", "a:1", "-c", "b:1,a:1", "--bootstrap")]
     [InlineData(true, "b:1", "start", "0.0.0.0:1", "--advertise", "a:1", "-c", "a:1,b:1", "--bootstrap")]
-
     // The peer belongs to a separate cluster that the user also works with.
     [InlineData(true, "", "start", "a:1", "-c", "b:1", "--bootstrap")]
-
     // Used for services: the node never bootstraps, whatever peers are listed.
     [InlineData(false, "", "start", "a:1", "-c", "a:1", "--no-bootstrap")]
     [InlineData(false, "b:1", "start", "a:1", "-c", "a:1,b:1", "--no-bootstrap")]
@@ -65,7 +70,12 @@ public sealed class StartTests
     {
         var graft = new TestTerminal { Variables = { ["GRAFT_REQUIRE_CERT"] = written } };
 
-        Assert.Equal(isOn, StartVerb.Read(GraftProgram.Read(["start", "--cert", "node.pem", "--ca", "ca.pem"], graft.Terminal)).Server.Tls!.RequiresClientCertificate);
+        Assert.Equal(
+            isOn,
+            StartVerb
+                .Read(GraftProgram.Read(["start", "--cert", "node.pem", "--ca", "ca.pem"], graft.Terminal))
+                .Server.Tls!.RequiresClientCertificate
+        );
     }
 
     [Theory]
@@ -73,11 +83,18 @@ public sealed class StartTests
     [InlineData("GRAFT_ALLOW_ANONYMOUS", "start")]
     [InlineData("GRAFT_TLS", "status")]
     [InlineData("GRAFT_NO_INPUT", "status")]
-    public async Task A_switch_that_is_not_understood_is_refused_and_not_taken_for_off(string variable, params string[] typed)
+    public async Task A_switch_that_is_not_understood_is_refused_and_not_taken_for_off(
+        string variable,
+        params string[] typed
+    )
     {
         var graft = new TestTerminal { Variables = { [variable] = "sure" } };
 
-        Assert.Contains($"{variable}: expected true or false, found 'sure'", (await graft.ExpectAsync(2, typed)).Talk, StringComparison.Ordinal);
+        Assert.Contains(
+            $"{variable}: expected true or false, found 'sure'",
+            (await graft.ExpectAsync(2, typed)).Talk,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -89,10 +106,18 @@ public sealed class StartTests
         var graft = new TestTerminal();
         Terminal terminal = graft.Terminal with { Time = new HastyClock() };
 
-        await ListenAddress.WaitAsync(GraftProgram.Read(["start", "db1:8080"], terminal), new NodeAddress("db1", 8080), (_, _) => new(answers.Dequeue()()), TestContext.Current.CancellationToken);
+        await ListenAddress.WaitAsync(
+            GraftProgram.Read(["start", "db1:8080"], terminal),
+            new NodeAddress("db1", 8080),
+            (_, _) => new(answers.Dequeue()()),
+            TestContext.Current.CancellationToken
+        );
 
         Assert.Empty(answers);
-        Assert.Matches("^waiting for db1:8080: the name db1 doesn't resolve yet \\(.*\\)\nwaiting for db1:8080: this machine doesn't have the address 198.51.100.1 yet\n$", graft.Error);
+        Assert.Matches(
+            "^waiting for db1:8080: the name db1 doesn't resolve yet \\(.*\\)\nwaiting for db1:8080: this machine doesn't have the address 198.51.100.1 yet\n$",
+            graft.Error
+        );
 
         static IPAddress Unknown() => throw new SocketException((int)SocketError.HostNotFound);
     }
@@ -109,7 +134,10 @@ public sealed class StartTests
     public void Explicit_flags_override_the_defaults()
     {
         Assert.True(Read("start", "127.0.0.1:0", "--bootstrap").Found);
-        Assert.Equal(TimeSpan.FromMilliseconds(300), NodeOf(Read("start", "--election-timeout", "300ms")).ElectionTimeout);
+        Assert.Equal(
+            TimeSpan.FromMilliseconds(300),
+            NodeOf(Read("start", "--election-timeout", "300ms")).ElectionTimeout
+        );
         Assert.Equal("10.0.0.1:8080", Read("start", "--advertise", "10.0.0.1:8080").Advertised.ToString());
     }
 
@@ -155,11 +183,35 @@ public sealed class StartTests
     [InlineData("--time-zone: the rule 'CET-1CEST' is malformed", "start", "--time-zone", "CET-1CEST")]
     [InlineData("--election-timeout: expected a time", "start", "--election-timeout", "300")]
     [InlineData("--advertise: expected <host>:<port>", "start", "--advertise", "here")]
-    [InlineData("--name: expected 1 to 63 letters, digits, dots, hyphens or underscores, found 'a b'", "start", "--name", "a b")]
-    [InlineData("--election-timeout: expected a time from 50 ms to 1 min, found 1 ms", "start", "--election-timeout", "1ms")]
+    [InlineData(
+        "--name: expected 1 to 63 letters, digits, dots, hyphens or underscores, found 'a b'",
+        "start",
+        "--name",
+        "a b"
+    )]
+    [InlineData(
+        "--election-timeout: expected a time from 50 ms to 1 min, found 1 ms",
+        "start",
+        "--election-timeout",
+        "1ms"
+    )]
     [InlineData("there is no file 'nowhere' for the secret", "start", "--secret-file", "nowhere")]
-    [InlineData("--bootstrap and --no-bootstrap exclude each other", "start", "--bootstrap", "--no-bootstrap", "--data", "nowhere")]
-    [InlineData("--force-new and --no-bootstrap exclude each other", "start", "--force-new", "--no-bootstrap", "--data", "nowhere")]
+    [InlineData(
+        "--bootstrap and --no-bootstrap exclude each other",
+        "start",
+        "--bootstrap",
+        "--no-bootstrap",
+        "--data",
+        "nowhere"
+    )]
+    [InlineData(
+        "--force-new and --no-bootstrap exclude each other",
+        "start",
+        "--force-new",
+        "--no-bootstrap",
+        "--data",
+        "nowhere"
+    )]
     public async Task A_flag_of_start_that_makes_no_sense_is_refused(string expected, params string[] typed)
     {
         Assert.Contains(expected, (await new TestTerminal().ExpectAsync(2, typed)).Talk, StringComparison.Ordinal);
@@ -170,12 +222,22 @@ public sealed class StartTests
     {
         var now = new DateTimeOffset(2026, 11, 21, 12, 0, 31, 5, TimeSpan.Zero);
 
-        Assert.Equal("2026-11-21T12:00:31.005Z warn  it is slow", LineLogger.Line(now, LogLevel.Warning, "it is slow", null));
-        Assert.Equal("2026-11-21T12:00:31.005Z error no. IOException: why", LineLogger.Line(now, LogLevel.Error, "no.", new IOException("why")));
-        Assert.Equal("2026-11-21T12:00:31.005Z error no: why", LineLogger.Line(now, LogLevel.Error, "no: why", new IOException("why")));
+        Assert.Equal(
+            "2026-11-21T12:00:31.005Z warn  it is slow",
+            LineLogger.Line(now, LogLevel.Warning, "it is slow", null)
+        );
+        Assert.Equal(
+            "2026-11-21T12:00:31.005Z error no. IOException: why",
+            LineLogger.Line(now, LogLevel.Error, "no.", new IOException("why"))
+        );
+        Assert.Equal(
+            "2026-11-21T12:00:31.005Z error no: why",
+            LineLogger.Line(now, LogLevel.Error, "no: why", new IOException("why"))
+        );
         Assert.Equal(
             "2026-11-21T12:00:31.005Z error it said x\n    2026-11-21T12:00:31.005Z fatal evil\\x1b[31m",
-            LineLogger.Line(now, LogLevel.Error, "it said x\r\n2026-11-21T12:00:31.005Z fatal evil\u001b[31m", null));
+            LineLogger.Line(now, LogLevel.Error, "it said x\r\n2026-11-21T12:00:31.005Z fatal evil\u001b[31m", null)
+        );
     }
 
     [Fact]

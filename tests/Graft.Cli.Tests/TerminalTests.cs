@@ -26,7 +26,9 @@ public sealed class TerminalTests
         internal void Drain() => _drained.SetResult();
 
         public override async ValueTask WriteAsync(
-            ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+            ReadOnlyMemory<byte> buffer,
+            CancellationToken cancellationToken = default
+        )
         {
             await _drained.Task;
             Write(buffer.Span);

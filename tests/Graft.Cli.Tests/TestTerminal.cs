@@ -20,14 +20,15 @@ internal sealed partial class TestTerminal
 
     internal Dictionary<string, string> Variables { get; } = [];
 
-    internal Terminal Terminal => new()
-    {
-        In = new StringReader(Input),
-        Out = new StringWriter(_out) { NewLine = "\n" },
-        Error = new StringWriter(_error) { NewLine = "\n" },
-        Variable = name => Variables.GetValueOrDefault(name),
-        Time = TimeProvider.System,
-    };
+    internal Terminal Terminal =>
+        new()
+        {
+            In = new StringReader(Input),
+            Out = new StringWriter(_out) { NewLine = "\n" },
+            Error = new StringWriter(_error) { NewLine = "\n" },
+            Variable = name => Variables.GetValueOrDefault(name),
+            Time = TimeProvider.System,
+        };
 
     internal Task<int> RunAsync(params string[] typed) => GraftProgram.RunAsync(typed, Terminal);
 

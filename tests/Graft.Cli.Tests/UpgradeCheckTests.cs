@@ -17,14 +17,16 @@ public sealed class UpgradeCheckTests
                       run: graft help upgrade
 
             """,
-            Look(voters: 3, down: 0, "0.1.0", "0.1.0", "0.1.0"));
+            Look(voters: 3, down: 0, "0.1.0", "0.1.0", "0.1.0")
+        );
 
     [Fact]
     public void A_partial_upgrade_reports_its_progress() =>
         Assert.Contains(
             "can go on to graft 0.2.0: 1 of 3 nodes run it",
             Look(voters: 3, down: 0, "0.2.0", "0.1.0", "0.1.0"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData(3, 1)]
@@ -33,7 +35,8 @@ public sealed class UpgradeCheckTests
         Assert.Contains(
             "warn  don't restart a node with graft 0.2.0 yet",
             Look(voters, down, [.. Enumerable.Repeat("0.1.0", voters - down)]),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void An_up_to_date_cluster_gets_no_upgrade_advice() =>
@@ -44,7 +47,12 @@ public sealed class UpgradeCheckTests
         ulong[] ids = [.. Enumerable.Range(1, voters).Select(static id => (ulong)id)];
         var members = Membership.Of(ids);
         var view = new MembersView(
-            new NodeId(1), new Term(7), new LogIndex(12), new LogIndex(40), members, IsChanging: false,
+            new NodeId(1),
+            new Term(7),
+            new LogIndex(12),
+            new LogIndex(40),
+            members,
+            IsChanging: false,
             [
                 .. ids.Select(id => new MemberView
                 {
@@ -57,7 +65,8 @@ public sealed class UpgradeCheckTests
                     SilentFor = (int)id > voters - down ? TimeSpan.FromSeconds(9) : TimeSpan.Zero,
                     IsReachable = (int)id <= voters - down,
                 }),
-            ]);
+            ]
+        );
         var checks = new Checks();
         UpgradeCheck.Add(checks, view, versions, Offered);
         return checks.ToString();

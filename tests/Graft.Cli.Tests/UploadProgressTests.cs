@@ -8,22 +8,42 @@ public sealed class UploadProgressTests
         var answer = new TaskCompletionSource();
         Queue<long> replicated = new([0, 40_000_000, 100_000_000, 154_000_000]);
 
-        string shown = await FollowAsync(answer.Task, () => Task.FromResult<long?>(replicated.Dequeue()), () => answer.TrySetResult());
+        string shown = await FollowAsync(
+            answer.Task,
+            () => Task.FromResult<long?>(replicated.Dequeue()),
+            () => answer.TrySetResult()
+        );
 
-        Assert.Contains("replicating  [################----------]  65%  100 MB of 154 MB", shown, StringComparison.Ordinal);
+        Assert.Contains(
+            "replicating  [################----------]  65%  100 MB of 154 MB",
+            shown,
+            StringComparison.Ordinal
+        );
         Assert.EndsWith("all nodes check it and put it in place ...\n", shown, StringComparison.Ordinal);
     }
 
     /// <summary>An older node does not report progress, but still performs the load.</summary>
     [Fact]
     public async Task Nothing_is_shown_if_the_node_reports_no_progress() =>
-        Assert.Equal("", await FollowAsync(new TaskCompletionSource().Task, static () => Task.FromResult<long?>(null), static () => { }));
+        Assert.Equal(
+            "",
+            await FollowAsync(
+                new TaskCompletionSource().Task,
+                static () => Task.FromResult<long?>(null),
+                static () => { }
+            )
+        );
 
     private static async Task<string> FollowAsync(Task answer, Func<Task<long?>> ask, Action ends)
     {
         var globals = new Globals();
         using var error = new StringWriter { NewLine = "\n" };
-        Terminal terminal = new TestTerminal().Terminal with { Error = error, IsErrorTerminal = true, Time = new HastyTime(ends) };
+        Terminal terminal = new TestTerminal().Terminal with
+        {
+            Error = error,
+            IsErrorTerminal = true,
+            Time = new HastyTime(ends),
+        };
         var run = new Invocation(GraftTree.Build(globals, terminal).Parse(["restore", "x.db"]), globals, terminal);
         await UploadProgress.FollowAsync(run, ask, 154_000_000, answer, TestContext.Current.CancellationToken);
         return error.ToString();
@@ -58,9 +78,7 @@ public sealed class UploadProgressTests
     {
         public bool Change(TimeSpan dueTime, TimeSpan period) => false;
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
 
         public ValueTask DisposeAsync() => default;
     }

@@ -32,7 +32,15 @@ public sealed class VitalsTests
     public void The_status_has_the_disks_the_latency_and_the_last_backup()
     {
         // The backup's age is measured by the clock of the node that made it, which is an hour fast.
-        MemberHealth vitals = Vitals(Well, Well with { DiskFree = 198 * Giga, Clock = Noon.AddHours(1), BackupAt = Noon.AddHours(-2) });
+        MemberHealth vitals = Vitals(
+            Well,
+            Well with
+            {
+                DiskFree = 198 * Giga,
+                Clock = Noon.AddHours(1),
+                BackupAt = Noon.AddHours(-2),
+            }
+        );
 
         string shown = StatusText.ForPeople(new ClusterId(42), View, vitals, TableFormat.Plain);
 
@@ -49,7 +57,8 @@ public sealed class VitalsTests
             database 112 MB   log 67 MB   last backup 3 h ago
 
             """,
-            shown);
+            shown
+        );
         using JsonDocument json = JsonDocument.Parse(StatusText.Json(new ClusterId(42), View, vitals));
         Assert.Equal(10_800, json.RootElement.GetProperty("backupAgeSeconds").GetDouble());
         Assert.Equal(7.4, json.RootElement.GetProperty("commitP99Ms").GetDouble());
@@ -82,12 +91,21 @@ public sealed class VitalsTests
             "\ntransactions 3 open, oldest 12 s   5 MB kept for them   2,400 committed   "
                 + "6 in conflict (person 3, todo 3)\n",
             shown,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
-    [InlineData(29, "next: renew the certificate of bob: ends on 2026-12-20\n", "warn  the certificate of bob, or its authority, ends on 2026-12-20")]
-    [InlineData(-1, "next: renew the certificate of bob: has ended on 2026-11-20\n", "FAIL  the certificate of bob, or its authority, has ended on 2026-11-20")]
+    [InlineData(
+        29,
+        "next: renew the certificate of bob: ends on 2026-12-20\n",
+        "warn  the certificate of bob, or its authority, ends on 2026-12-20"
+    )]
+    [InlineData(
+        -1,
+        "next: renew the certificate of bob: has ended on 2026-11-20\n",
+        "FAIL  the certificate of bob, or its authority, has ended on 2026-11-20"
+    )]
     [InlineData(31, "", "")]
     public void A_certificate_is_warned_of_thirty_days_before_it_ends(int days, string advice, string found)
     {
@@ -106,7 +124,8 @@ public sealed class VitalsTests
         Assert.EndsWith(
             "next: another cluster has an address of this one; graft doctor says which, and what to do\n",
             StatusText.ForPeople(new ClusterId(42), View, Vitals(Well, bob), TableFormat.Plain),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         string found = Look(null, Well, bob);
         Assert.Contains("warn  bob: A node of cluster c7 answers at", found, StringComparison.Ordinal);
     }
@@ -119,7 +138,8 @@ public sealed class VitalsTests
         Assert.EndsWith(
             "next: bob was told to join another cluster, but its data belong to this one; graft doctor says what to do\n",
             StatusText.ForPeople(new ClusterId(42), View, Vitals(Well, bob), TableFormat.Plain),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Contains("warn  bob: Its data belong to cluster c1", Look(null, Well, bob), StringComparison.Ordinal);
     }
 
@@ -127,8 +147,14 @@ public sealed class VitalsTests
     public void A_halted_member_is_reported_even_if_all_are_reachable() =>
         Assert.EndsWith(
             "next: bob no longer applies writes, or has other data than the others; graft doctor says why\n",
-            StatusText.ForPeople(new ClusterId(42), View, Vitals(Well, Well with { Trouble = "g1 applies nothing from entry 7 on" }), TableFormat.Plain),
-            StringComparison.Ordinal);
+            StatusText.ForPeople(
+                new ClusterId(42),
+                View,
+                Vitals(Well, Well with { Trouble = "g1 applies nothing from entry 7 on" }),
+                TableFormat.Plain
+            ),
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData(1, true, "WARNING degraded: 2/2 voters up, 2 needed, 1 with trouble (graft doctor says which)")]
@@ -148,13 +174,22 @@ public sealed class VitalsTests
     [Fact]
     public void Nodes_waiting_for_a_SQLite_upgrade_share_one_warning()
     {
-        NodeVitals waiting = Well with { Library = "started with SQLite 4; goes on with SQLite 3, until all members were started with the same (2 of 3 were)" };
+        NodeVitals waiting = Well with
+        {
+            Library =
+                "started with SQLite 4; goes on with SQLite 3, until all members were started with the same (2 of 3 were)",
+        };
 
-        Assert.Contains("warn  ann, bob: started with SQLite 4; goes on", Look(null, waiting, waiting), StringComparison.Ordinal);
+        Assert.Contains(
+            "warn  ann, bob: started with SQLite 4; goes on",
+            Look(null, waiting, waiting),
+            StringComparison.Ordinal
+        );
         Assert.EndsWith(
             "next: bob waits for others to have the same SQLite; graft doctor says for whom\n",
             StatusText.ForPeople(new ClusterId(42), View, Vitals(Well, waiting), TableFormat.Plain),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -162,21 +197,42 @@ public sealed class VitalsTests
     {
         MemberHealth vitals = Vitals(new NodeVitals());
 
-        Assert.EndsWith("no writes in the last minute\nno backup known\n", StatusText.ForPeople(new ClusterId(42), View, vitals, TableFormat.Plain), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "no writes in the last minute\nno backup known\n",
+            StatusText.ForPeople(new ClusterId(42), View, vitals, TableFormat.Plain),
+            StringComparison.Ordinal
+        );
         using JsonDocument json = JsonDocument.Parse(StatusText.Json(new ClusterId(42), View, vitals));
         Assert.Equal(JsonValueKind.Null, json.RootElement.GetProperty("backupAgeSeconds").ValueKind);
-        Assert.Equal(JsonValueKind.Null, json.RootElement.GetProperty("members")[0].GetProperty("diskFreeBytes").ValueKind);
+        Assert.Equal(
+            JsonValueKind.Null,
+            json.RootElement.GetProperty("members")[0].GetProperty("diskFreeBytes").ValueKind
+        );
         Assert.False(json.RootElement.GetProperty("members")[1].TryGetProperty("diskFreeBytes", out _));
     }
 
     [Theory]
-    [InlineData(1, true, "single copy: the newest writes are in full on the leader alone; graft doctor says what that means\n", "FAIL  single copy: ann alone has the newest writes in full")]
-    [InlineData(2, false, "too few copies: the newest writes are in full on 2 nodes only; graft doctor says what that means\n", "FAIL  too few copies: 2 nodes have the newest writes in full")]
+    [InlineData(
+        1,
+        true,
+        "single copy: the newest writes are in full on the leader alone; graft doctor says what that means\n",
+        "FAIL  single copy: ann alone has the newest writes in full"
+    )]
+    [InlineData(
+        2,
+        false,
+        "too few copies: the newest writes are in full on 2 nodes only; graft doctor says what that means\n",
+        "FAIL  too few copies: 2 nodes have the newest writes in full"
+    )]
     public void Status_and_doctor_report_under_replication(int copies, bool isSingle, string status, string finding)
     {
         NodeVitals leader = Well with { MissingCopies = 1, FullCopies = copies };
 
-        Assert.EndsWith(status, StatusText.ForPeople(new ClusterId(42), View, Vitals(leader, Well), TableFormat.Plain), StringComparison.Ordinal);
+        Assert.EndsWith(
+            status,
+            StatusText.ForPeople(new ClusterId(42), View, Vitals(leader, Well), TableFormat.Plain),
+            StringComparison.Ordinal
+        );
         Assert.Contains(finding, Look(null, leader, Well), StringComparison.Ordinal);
         using JsonDocument json = JsonDocument.Parse(StatusText.Json(new ClusterId(42), View, Vitals(leader, Well)));
         Assert.Equal(isSingle, json.RootElement.GetProperty("singleCopy").GetBoolean());
@@ -188,8 +244,14 @@ public sealed class VitalsTests
     {
         Assert.EndsWith(
             "next: free some space on the disk of bob: it refuses writes when that is full\n",
-            StatusText.ForPeople(new ClusterId(42), View, Vitals(Well, Well with { DiskFree = Giga / 2 }), TableFormat.Plain),
-            StringComparison.Ordinal);
+            StatusText.ForPeople(
+                new ClusterId(42),
+                View,
+                Vitals(Well, Well with { DiskFree = Giga / 2 }),
+                TableFormat.Plain
+            ),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -203,13 +265,27 @@ public sealed class VitalsTests
               ok    last backup 3 h ago
 
             """,
-            Look(TimeSpan.FromDays(2), Well, Well with { DiskFree = 198 * Giga, BackupAt = Noon.AddHours(-3) }));
+            Look(TimeSpan.FromDays(2), Well, Well with { DiskFree = 198 * Giga, BackupAt = Noon.AddHours(-3) })
+        );
     }
 
     [Fact]
     public void A_doctor_says_what_to_do_about_disks_and_backups()
     {
-        string said = Look(TimeSpan.FromDays(2), Well with { DiskFree = Giga / 2, BackupAt = Noon.AddDays(-9) }, Well with { DiskFree = 2 * Giga, DatabaseBytes = 3 * Giga, FlushSlow = TimeSpan.FromMilliseconds(400) });
+        string said = Look(
+            TimeSpan.FromDays(2),
+            Well with
+            {
+                DiskFree = Giga / 2,
+                BackupAt = Noon.AddDays(-9),
+            },
+            Well with
+            {
+                DiskFree = 2 * Giga,
+                DatabaseBytes = 3 * Giga,
+                FlushSlow = TimeSpan.FromMilliseconds(400),
+            }
+        );
 
         Assert.Equal(
             """
@@ -230,7 +306,8 @@ public sealed class VitalsTests
                       run: graft backup FILE
 
             """,
-            said);
+            said
+        );
         Assert.Contains("warn  no node knows of a backup", Look(TimeSpan.FromDays(2), Well), StringComparison.Ordinal);
         Assert.DoesNotContain("backup", Look(null, Well), StringComparison.Ordinal);
     }
@@ -238,11 +315,20 @@ public sealed class VitalsTests
     private static string Look(TimeSpan? backupAge, params NodeVitals[] nodes)
     {
         var checks = new Checks();
-        ClusterChecks.AddNodes(checks, [.. nodes.Select(static (node, at) => (at == 0 ? "ann" : "bob", new NodeReport(node, TimeSpan.Zero, TimeSpan.Zero)))], backupAge);
+        ClusterChecks.AddNodes(
+            checks,
+            [
+                .. nodes.Select(
+                    static (node, at) => (at == 0 ? "ann" : "bob", new NodeReport(node, TimeSpan.Zero, TimeSpan.Zero))
+                ),
+            ],
+            backupAge
+        );
         return checks.ToString();
     }
 
-    private static MemberHealth Vitals(params NodeVitals[] nodes) => new([.. nodes.Select(static (node, at) => new MemberHealth.Row(new NodeId((ulong)at + 1), node))]);
+    private static MemberHealth Vitals(params NodeVitals[] nodes) =>
+        new([.. nodes.Select(static (node, at) => new MemberHealth.Row(new NodeId((ulong)at + 1), node))]);
 
     private static MembersView View
     {
@@ -251,19 +337,32 @@ public sealed class VitalsTests
             var membership = Membership.Of(1, 2);
             ImmutableArray<MemberView> members =
             [
-                .. membership.Members.ToArray().Select((member, at) => new MemberView
-                {
-                    Member = member,
-                    Name = at == 0 ? "ann" : "bob",
-                    Address = $"127.0.0.1:{8080 + at}",
-                    Phase = CatchUpPhase.CaughtUp,
-                    Match = new LogIndex(4217),
-                    Lag = 0,
-                    SilentFor = TimeSpan.Zero,
-                    IsReachable = true,
-                }),
+                .. membership
+                    .Members.ToArray()
+                    .Select(
+                        (member, at) =>
+                            new MemberView
+                            {
+                                Member = member,
+                                Name = at == 0 ? "ann" : "bob",
+                                Address = $"127.0.0.1:{8080 + at}",
+                                Phase = CatchUpPhase.CaughtUp,
+                                Match = new LogIndex(4217),
+                                Lag = 0,
+                                SilentFor = TimeSpan.Zero,
+                                IsReachable = true,
+                            }
+                    ),
             ];
-            return new MembersView(new NodeId(1), new Term(7), new LogIndex(12), new LogIndex(4217), membership, IsChanging: false, members);
+            return new MembersView(
+                new NodeId(1),
+                new Term(7),
+                new LogIndex(12),
+                new LogIndex(4217),
+                membership,
+                IsChanging: false,
+                members
+            );
         }
     }
 }

@@ -6,8 +6,12 @@ namespace Graft.Client.Tests;
 /// <summary>Helpers for clients in a simulated cluster.</summary>
 internal static class Clients
 {
-    internal static GraftClient Client(this NodeWorld world, string host, Func<ClientOptions, ClientOptions> change, params string[] seeds) =>
-        world.Client(host, (ulong)host[^1], change, seeds);
+    internal static GraftClient Client(
+        this NodeWorld world,
+        string host,
+        Func<ClientOptions, ClientOptions> change,
+        params string[] seeds
+    ) => world.Client(host, (ulong)host[^1], change, seeds);
 
     /// <param name="world">The simulated cluster.</param>
     /// <param name="host">The host that the client connects from.</param>
@@ -16,14 +20,26 @@ internal static class Clients
     /// </param>
     /// <param name="change">Overrides the default options.</param>
     /// <param name="seeds">The nodes to contact first.</param>
-    internal static GraftClient Client(this NodeWorld world, string host, ulong chance, Func<ClientOptions, ClientOptions> change, params string[] seeds)
+    internal static GraftClient Client(
+        this NodeWorld world,
+        string host,
+        ulong chance,
+        Func<ClientOptions, ClientOptions> change,
+        params string[] seeds
+    )
     {
         var options = new ClientOptions { Seeds = [.. seeds.Select(NodeWorld.At)] };
-        var seams = new ClientSeams { Network = world.Network.At(host), Time = world.World.Time, Seed = chance };
+        var seams = new ClientSeams
+        {
+            Network = world.Network.At(host),
+            Time = world.World.Time,
+            Seed = chance,
+        };
         return new GraftClient(change(options), seams);
     }
 
-    internal static GraftClient Client(this NodeWorld world, params string[] seeds) => world.Client("client", static options => options, seeds);
+    internal static GraftClient Client(this NodeWorld world, params string[] seeds) =>
+        world.Client("client", static options => options, seeds);
 
     internal static async Task<string> SayAsync(this GraftClient client, string command, TimeSpan timeout = default)
     {
@@ -31,13 +47,18 @@ internal static class Clients
         return Encoding.UTF8.GetString(result.Answer.Span);
     }
 
-    internal static async Task<string> AskAsync(this GraftClient client, ReadConsistency consistency = default, TimeSpan timeout = default)
+    internal static async Task<string> AskAsync(
+        this GraftClient client,
+        ReadConsistency consistency = default,
+        TimeSpan timeout = default
+    )
     {
         QueryResult result = await client.QueryAsync(default, consistency, timeout, CancellationToken.None);
         return Encoding.UTF8.GetString(result.Answer.Span);
     }
 
-    internal static string NameOfLeader(this NodeWorld world) => world.Nodes.Single(pair => pair.Value.Group().IsLeader).Key;
+    internal static string NameOfLeader(this NodeWorld world) =>
+        world.Nodes.Single(pair => pair.Value.Group().IsLeader).Key;
 
     /// <summary>Returns how often the leader's state machine has applied a command.</summary>
     internal static int TimesApplied(this NodeWorld world, string command) =>
@@ -62,7 +83,10 @@ internal static class Clients
     /// <summary>Waits until there is a leader with a quorum.</summary>
     internal static async Task SettleAsync(this NodeWorld world)
     {
-        await world.World.UntilAsync(() => world.Nodes.Values.Count(node => node.Group().IsLeader) == 1, "one node leads");
+        await world.World.UntilAsync(
+            () => world.Nodes.Values.Count(node => node.Group().IsLeader) == 1,
+            "one node leads"
+        );
         await NodeWorld.ReadAsync(world.Nodes.Values.First());
     }
 }

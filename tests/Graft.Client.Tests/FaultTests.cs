@@ -12,83 +12,101 @@ public sealed class FaultTests
 
     [Theory] // I01
     [MemberData(nameof(Seeds))]
-    public void Each_write_takes_effect_once_or_is_unknown_and_then_settled(ulong seed) => Play(
-        seed, static (world, _) => [.. Names.Select(name => world.Client($"client-{name}", static options => options, name))]);
+    public void Each_write_takes_effect_once_or_is_unknown_and_then_settled(ulong seed) =>
+        Play(seed, static (world, _) =>
+            [.. Names.Select(name => world.Client($"client-{name}", static options => options, name))]
+        );
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void The_only_write_of_a_client_takes_effect_once_or_is_unknown_and_then_settled(ulong seed) => Play(
-        seed, static (world, random) => [.. Enumerable.Range(0, 60).Select(_ => NewClient(world, Names[random.Next(0, 2)], random.NextUInt64()))]);
+    public void The_only_write_of_a_client_takes_effect_once_or_is_unknown_and_then_settled(ulong seed) =>
+        Play(seed, static (world, random) =>
+            [.. Enumerable.Range(0, 60).Select(_ => NewClient(world, Names[random.Next(0, 2)], random.NextUInt64()))]
+        );
 
-    private static GraftClient NewClient(NodeWorld world, string name, ulong chance) => world.Client($"client-{name}", chance, static options => options, name);
+    private static GraftClient NewClient(NodeWorld world, string name, ulong chance) =>
+        world.Client($"client-{name}", chance, static options => options, name);
 
-    private static void Play(ulong seed, Func<NodeWorld, SeededRandom, GraftClient[]> begin) => NodeWorld.Play(
-        async world =>
-        {
-            var random = new SeededRandom(seed);
-            await world.StartThreeAsync();
-            GraftClient[] clients = begin(world, random);
-            var writes = new List<(string Command, GraftClient Client, Task<string> Task)>();
-            bool isOver = false;
-            Task faults = BreakAsync(world, random.Fork(), () => isOver);
-            for (int i = 0; i < 60; i++)
+    private static void Play(ulong seed, Func<NodeWorld, SeededRandom, GraftClient[]> begin) =>
+        NodeWorld.Play(
+            async world =>
             {
-                GraftClient client = clients.Length > 3 ? clients[i] : clients[random.Next(0, 2)];
-                var timeout = TimeSpan.FromMilliseconds(random.Next(20, 4000));
-                writes.Add(($"w{i}", client, client.SayAsync($"w{i}", timeout)));
-                await world.World.DelayAsync(TimeSpan.FromMilliseconds(random.Next(0, 60)));
-            }
+                var random = new SeededRandom(seed);
+                await world.StartThreeAsync();
+                GraftClient[] clients = begin(world, random);
+                var writes = new List<(string Command, GraftClient Client, Task<string> Task)>();
+                bool isOver = false;
+                Task faults = BreakAsync(world, random.Fork(), () => isOver);
+                for (int i = 0; i < 60; i++)
+                {
+                    GraftClient client = clients.Length > 3 ? clients[i] : clients[random.Next(0, 2)];
+                    var timeout = TimeSpan.FromMilliseconds(random.Next(20, 4000));
+                    writes.Add(($"w{i}", client, client.SayAsync($"w{i}", timeout)));
+                    await world.World.DelayAsync(TimeSpan.FromMilliseconds(random.Next(0, 60)));
+                }
 
-            var outcomes = new List<(string Command, GraftClient Client, bool? IsDone, WriteId Write)>();
-            foreach ((string command, GraftClient client, Task<string> task) in writes)
-            {
-                outcomes.Add(await OutcomeOfAsync(command, client, task));
-            }
+                var outcomes = new List<(string Command, GraftClient Client, bool? IsDone, WriteId Write)>();
+                foreach ((string command, GraftClient client, Task<string> task) in writes)
+                {
+                    outcomes.Add(await OutcomeOfAsync(command, client, task));
+                }
 
-            isOver = true;
-            await faults;
-            await world.SettleAsync();
-            foreach ((string command, GraftClient client, bool? isDone, WriteId write) in outcomes)
-            {
-                bool settled = isDone ?? await WriteTests.IsDoneAsync(client, write);
-                Assert.True(world.TimesApplied(command) == (settled ? 1 : 0), $"{command} ({write}) was said to be {settled} (at first {isDone}), and applied {world.TimesApplied(command)} times.");
-            }
+                isOver = true;
+                await faults;
+                await world.SettleAsync();
+                foreach ((string command, GraftClient client, bool? isDone, WriteId write) in outcomes)
+                {
+                    bool settled = isDone ?? await WriteTests.IsDoneAsync(client, write);
+                    Assert.True(
+                        world.TimesApplied(command) == (settled ? 1 : 0),
+                        $"{command} ({write}) was said to be {settled} (at first {isDone}), and applied {world.TimesApplied(command)} times."
+                    );
+                }
 
-            foreach (GraftClient client in clients)
-            {
-                await client.DisposeAsync();
-            }
-        },
-        seed);
+                foreach (GraftClient client in clients)
+                {
+                    await client.DisposeAsync();
+                }
+            },
+            seed
+        );
 
     [Theory] // I03
     [MemberData(nameof(Seeds))]
-    public void A_hundred_pipelined_writes_survive_resets_in_order_of_their_own_answers(ulong seed) => NodeWorld.Play(
-        async world =>
-        {
-            var random = new SeededRandom(seed);
-            await world.StartThreeAsync();
-            await using GraftClient client = world.Client("a", "b", "c");
-            await client.SayAsync("first");
-
-            Task<string>[] writes = [.. Enumerable.Range(0, 100).Select(i => client.SayAsync($"p{i}", TimeSpan.FromMinutes(1)))];
-            for (int i = 0; i < 10; i++)
+    public void A_hundred_pipelined_writes_survive_resets_in_order_of_their_own_answers(ulong seed) =>
+        NodeWorld.Play(
+            async world =>
             {
-                await Task.Yield();
-                await world.World.DelayAsync(TimeSpan.FromMicroseconds(random.Next(0, 2000)));
-                ResetAll(world, "client");
-            }
+                var random = new SeededRandom(seed);
+                await world.StartThreeAsync();
+                await using GraftClient client = world.Client("a", "b", "c");
+                await client.SayAsync("first");
 
-            for (int i = 0; i < writes.Length; i++)
-            {
-                Assert.EndsWith($":p{i}", await writes[i], StringComparison.Ordinal);
-                Assert.Equal(1, world.TimesApplied($"p{i}"));
-            }
-        },
-        seed);
+                Task<string>[] writes =
+                [
+                    .. Enumerable.Range(0, 100).Select(i => client.SayAsync($"p{i}", TimeSpan.FromMinutes(1))),
+                ];
+                for (int i = 0; i < 10; i++)
+                {
+                    await Task.Yield();
+                    await world.World.DelayAsync(TimeSpan.FromMicroseconds(random.Next(0, 2000)));
+                    ResetAll(world, "client");
+                }
+
+                for (int i = 0; i < writes.Length; i++)
+                {
+                    Assert.EndsWith($":p{i}", await writes[i], StringComparison.Ordinal);
+                    Assert.Equal(1, world.TimesApplied($"p{i}"));
+                }
+            },
+            seed
+        );
 
     private static async Task<(string Command, GraftClient Client, bool? IsDone, WriteId Write)> OutcomeOfAsync(
-        string command, GraftClient client, Task<string> task)
+        string command,
+        GraftClient client,
+        Task<string> task
+    )
     {
         try
         {

@@ -14,17 +14,11 @@ internal sealed class StubbornHost(NodeId self) : IEndpointHost
 
     public void Received(PeerMessage message) => message.Release();
 
-    public void PeerConnected(NodeId node, Welcome welcome)
-    {
-    }
+    public void PeerConnected(NodeId node, Welcome welcome) { }
 
-    public void PeerLost(NodeId node, string why)
-    {
-    }
+    public void PeerLost(NodeId node, string why) { }
 
-    public void PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised)
-    {
-    }
+    public void PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised) { }
 
     public ValueTask<CallReply> ServeAsync(CallRequest request, CancellationToken cancellation)
     {
@@ -32,7 +26,11 @@ internal sealed class StubbornHost(NodeId self) : IEndpointHost
         {
             Membership members = Membership.Of([new Member(self, MemberRole.Voter)]);
             return ValueTask.FromResult(
-                new CallReply(ReplyStatus.Done, new GroupInfo(new Term(1), self, new LogIndex(1), new LogIndex(1), members, []).Encode()));
+                new CallReply(
+                    ReplyStatus.Done,
+                    new GroupInfo(new Term(1), self, new LogIndex(1), new LogIndex(1), members, []).Encode()
+                )
+            );
         }
 
         Writes++;
@@ -41,9 +39,7 @@ internal sealed class StubbornHost(NodeId self) : IEndpointHost
 
     public ISnapshotSource? FindSnapshot(GroupId group, EntryId last, NodeId asker) => null;
 
-    public void Happened(in NetworkEvent what)
-    {
-    }
+    public void Happened(in NetworkEvent what) { }
 
     public void Faulted(Exception exception) => throw exception;
 }

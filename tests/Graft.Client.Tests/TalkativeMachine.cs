@@ -22,8 +22,10 @@ internal sealed class TalkativeMachine(TestMachine inner) : IStateMachine
         }
     }
 
-    public async ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
-        query.IsEmpty ? await inner.QueryAsync(query, cancellation) : Long;
+    public async ValueTask<ReadOnlyMemory<byte>> QueryAsync(
+        ReadOnlyMemory<byte> query,
+        CancellationToken cancellation
+    ) => query.IsEmpty ? await inner.QueryAsync(query, cancellation) : Long;
 
     public ValueTask<IStateImage> CaptureAsync() => inner.CaptureAsync();
 

@@ -33,13 +33,17 @@ public sealed class Browser : IAsyncLifetime
     internal async Task<BrowserSession> OpenAsync(Uri address, bool isDark = false, int width = 1280)
     {
         Prerequisite.Require(
-            _browser is not null, $"There's no Chromium on the path. Install it, or name its program in {Setting}.");
-        IBrowserContext context = await _browser.NewContextAsync(new()
-        {
-            ColorScheme = isDark ? ColorScheme.Dark : ColorScheme.Light,
-            ReducedMotion = ReducedMotion.Reduce,
-            ViewportSize = new() { Width = width, Height = 800 },
-        });
+            _browser is not null,
+            $"There's no Chromium on the path. Install it, or name its program in {Setting}."
+        );
+        IBrowserContext context = await _browser.NewContextAsync(
+            new()
+            {
+                ColorScheme = isDark ? ColorScheme.Dark : ColorScheme.Light,
+                ReducedMotion = ReducedMotion.Reduce,
+                ViewportSize = new() { Width = width, Height = 800 },
+            }
+        );
         context.SetDefaultTimeout(Patience);
         return await BrowserSession.BeginAsync(context, new Uri(address, "ui/"));
     }
@@ -51,9 +55,11 @@ public sealed class Browser : IAsyncLifetime
         _driver?.Dispose();
     }
 
-    private static string? Find() => Environment.GetEnvironmentVariable(Setting) is { Length: > 0 } named
-        ? named
-        : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-            .SelectMany(static folder => Names.Select(name => Path.Join(folder, name)))
-            .FirstOrDefault(File.Exists);
+    private static string? Find() =>
+        Environment.GetEnvironmentVariable(Setting) is { Length: > 0 } named
+            ? named
+            : (Environment.GetEnvironmentVariable("PATH") ?? "")
+                .Split(Path.PathSeparator)
+                .SelectMany(static folder => Names.Select(name => Path.Join(folder, name)))
+                .FirstOrDefault(File.Exists);
 }

@@ -47,8 +47,7 @@ internal sealed class BrowserSession : IAsyncDisposable
     internal async Task GoAsync(string place, string heading)
     {
         // The previous page may have the same heading, so wait until the browser has rendered the new route.
-        const string Script =
-            """
+        const string Script = """
             async place => {
               const heard = new Promise(done => addEventListener('hashchange', done, { once: true }));
               location.hash = place;
@@ -85,8 +84,7 @@ internal sealed class BrowserSession : IAsyncDisposable
     /// <summary>Waits for a control, focuses it using only the Tab key, and presses a key on it.</summary>
     internal async Task TabToAsync(string name, string key)
     {
-        const string NameOf =
-            """
+        const string NameOf = """
             at => (at.getAttribute('aria-label') ?? at.labels?.[0]?.innerText ?? at.innerText ?? '')
               .trim().replace(/\s+/g, ' ')
             """;
@@ -95,7 +93,8 @@ internal sealed class BrowserSession : IAsyncDisposable
             name => [...document.querySelectorAll('a[href], button, input, select, textarea, [tabindex="0"]')]
               .some(each => !each.disabled && each.checkVisibility() && ({{NameOf}})(each) === name)
             """,
-            name);
+            name
+        );
         var passed = new List<string>();
         while (passed.Count < 80)
         {
@@ -127,7 +126,8 @@ internal sealed class BrowserSession : IAsyncDisposable
               .filter(found => ['serious', 'critical'].includes(found.impact))
               .map(found => `${location.hash}: ${found.help} ${found.nodes.map(node => node.html).join('; ')}`)
             """,
-            areColours ? new { runOnly = ColourRules } : new object());
+            areColours ? new { runOnly = ColourRules } : new object()
+        );
     }
 
     /// <summary>Opens another tab in the same browser context.</summary>

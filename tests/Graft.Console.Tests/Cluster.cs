@@ -29,26 +29,30 @@ internal sealed class Cluster : IAsyncDisposable
     internal Uri Address(int node) => new($"http://{_nodes[node - 1].Server.Address}");
 
     /// <summary>Starts one more node.</summary>
-    internal async Task AddAsync(MemberKind kind) => _nodes.Add(await GraftTestServer.StartAsync(
-        new()
-        {
-            Configure = options =>
-            {
-                (options.Name, options.SecretFile) = ($"node{_nodes.Count + 1}", _secretFile);
-                Action<NodeOptions>? configure = options.ConfigureNode;
-                options.ConfigureNode = node =>
+    internal async Task AddAsync(MemberKind kind) =>
+        _nodes.Add(
+            await GraftTestServer.StartAsync(
+                new()
                 {
-                    configure?.Invoke(node);
-                    node.ElectionTimeout = ElectionTimeout;
-                };
-                if (_nodes.Count > 0)
-                {
-                    (options.Found, options.JoinAs) = (false, kind);
-                    options.Join.Add(_nodes[0].Server.Address);
-                }
-            },
-        },
-        TestContext.Current.CancellationToken));
+                    Configure = options =>
+                    {
+                        (options.Name, options.SecretFile) = ($"node{_nodes.Count + 1}", _secretFile);
+                        Action<NodeOptions>? configure = options.ConfigureNode;
+                        options.ConfigureNode = node =>
+                        {
+                            configure?.Invoke(node);
+                            node.ElectionTimeout = ElectionTimeout;
+                        };
+                        if (_nodes.Count > 0)
+                        {
+                            (options.Found, options.JoinAs) = (false, kind);
+                            options.Join.Add(_nodes[0].Server.Address);
+                        }
+                    },
+                },
+                TestContext.Current.CancellationToken
+            )
+        );
 
     /// <summary>Returns the one-based number of the node at an address.</summary>
     internal int Find(Uri address) => 1 + _nodes.FindIndex(node => node.Server.Address.Port == address.Port);

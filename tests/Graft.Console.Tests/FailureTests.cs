@@ -14,7 +14,8 @@ public sealed class FailureTests(Browser browser, Shop shop)
         await using BrowserSession visit = await browser.OpenAsync(cluster.Address(1));
 
         // Browsers log an error for every failed or unanswered request.
-        visit.Expects = static error => error.StartsWith("Failed to load resource", StringComparison.Ordinal)
+        visit.Expects = static error =>
+            error.StartsWith("Failed to load resource", StringComparison.Ordinal)
             || error.Contains("ERR_", StringComparison.Ordinal);
         await Assertions.Expect(visit.Heading("Log in to Graft")).ToBeVisibleAsync();
         await visit.Page.GotoAsync(visit.Root + SecretFile.Login);
@@ -49,14 +50,17 @@ public sealed class FailureTests(Browser browser, Shop shop)
         await visit.Page.ReloadAsync();
         await Assertions.Expect(visit.Heading("Healthy")).ToBeVisibleAsync();
 
-        await Task.WhenAll(Enumerable.Range(2, 11).Select(async _ =>
-        {
-            IPage opened = await visit.OpenTabAsync();
-            await Assertions.Expect(opened.GetByText("Healthy").First).ToBeVisibleAsync();
-        }));
+        await Task.WhenAll(
+            Enumerable
+                .Range(2, 11)
+                .Select(async _ =>
+                {
+                    IPage opened = await visit.OpenTabAsync();
+                    await Assertions.Expect(opened.GetByText("Healthy").First).ToBeVisibleAsync();
+                })
+        );
 
-        await streams.UntilOneIsLeftAsync().WaitAsync(
-            HangLimit.Duration, TestContext.Current.CancellationToken);
+        await streams.UntilOneIsLeftAsync().WaitAsync(HangLimit.Duration, TestContext.Current.CancellationToken);
     }
 
     /// <summary>

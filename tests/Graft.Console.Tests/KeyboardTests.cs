@@ -29,7 +29,8 @@ public sealed class KeyboardTests(Browser browser)
         await Assertions.Expect(visit.Button("Make leader node3")).ToBeVisibleAsync();
 
         await visit.TabToAsync("Make leader node2", "Enter");
-        await Assertions.Expect(dialog.GetByRole(AriaRole.Button, new() { Name = "Transfer leadership" }))
+        await Assertions
+            .Expect(dialog.GetByRole(AriaRole.Button, new() { Name = "Transfer leadership" }))
             .ToBeEnabledAsync();
         await keys.PressAsync("Enter");
         await Assertions.Expect(visit.Button("Make leader node1")).ToBeVisibleAsync();
@@ -46,7 +47,8 @@ public sealed class KeyboardTests(Browser browser)
     public async Task A_file_is_restored_a_row_changed_a_backup_made_and_all_data_replaced()
     {
         await using GraftTestServer server = await GraftTestServer.StartAsync(
-            cancellation: TestContext.Current.CancellationToken);
+            cancellation: TestContext.Current.CancellationToken
+        );
         await using BrowserSession visit = await browser.OpenAsync(new Uri($"http://{server.Server.Address}"));
         await Assertions.Expect(visit.Heading("Healthy")).ToBeVisibleAsync();
         ILocator dialog = visit.Page.GetByRole(AriaRole.Dialog);
@@ -68,7 +70,8 @@ public sealed class KeyboardTests(Browser browser)
         await visit.TabToAsync("name text", "Control+a");
         await keys.TypeAsync("Eve & <b>Ann</b>");
         await visit.TabToAsync("Change this row", "Enter");
-        await Assertions.Expect(visit.Page.GetByRole(AriaRole.Gridcell, new() { Name = "Eve & <b>Ann</b>" }))
+        await Assertions
+            .Expect(visit.Page.GetByRole(AriaRole.Gridcell, new() { Name = "Eve & <b>Ann</b>" }))
             .ToBeVisibleAsync();
 
         await visit.TabToAsync("Backups", "Enter");
@@ -87,7 +90,8 @@ public sealed class KeyboardTests(Browser browser)
         await keys.PressAsync("Enter");
         await Assertions.Expect(dialog).Not.ToBeVisibleAsync();
         await visit.GoAsync("#/schema/customer", "customer");
-        await Assertions.Expect(visit.Page.GetByRole(AriaRole.Gridcell, new() { Name = "Ann", Exact = true }))
+        await Assertions
+            .Expect(visit.Page.GetByRole(AriaRole.Gridcell, new() { Name = "Ann", Exact = true }))
             .ToBeVisibleAsync();
         Directory.Delete(folder, recursive: true);
     }
@@ -98,7 +102,8 @@ public sealed class KeyboardTests(Browser browser)
         using var secret = new SecretFile();
         await using GraftTestServer server = await GraftTestServer.StartAsync(
             new() { Sql = Shop.Sql, Configure = options => options.SecretFile = secret.Path },
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         await using BrowserSession visit = await browser.OpenAsync(new Uri($"http://{server.Server.Address}"));
         visit.Expects = static error => error.StartsWith("Failed to load resource", StringComparison.Ordinal);
         IKeyboard keys = visit.Page.Keyboard;
@@ -112,7 +117,8 @@ public sealed class KeyboardTests(Browser browser)
             """
             () => fetch('../api/v1/users', { method: 'POST', headers: { 'X-Graft': 'test' },
               body: JSON.stringify({ name: 'ada', password: 'difference engine', permissions: ['read'] }) })
-            """);
+            """
+        );
         await visit.PressAsync("g", ",");
         await visit.TabToAsync("Log out", "Enter");
         await Assertions.Expect(visit.Heading("Log in to Graft")).ToBeVisibleAsync();
@@ -130,8 +136,9 @@ public sealed class KeyboardTests(Browser browser)
 
     private static async Task ChooseAsync(BrowserSession visit, string file)
     {
-        IFileChooser chooser = await visit.Page.RunAndWaitForFileChooserAsync(
-            () => visit.TabToAsync("File to restore", "Enter"));
+        IFileChooser chooser = await visit.Page.RunAndWaitForFileChooserAsync(() =>
+            visit.TabToAsync("File to restore", "Enter")
+        );
         await chooser.SetFilesAsync(file);
         await visit.Page.GetByRole(AriaRole.Dialog).WaitForAsync();
     }

@@ -45,7 +45,8 @@ public sealed class LookTests(Browser browser, Shop shop)
             {
                 await visit.Page.SetViewportSizeAsync(width, 800);
                 int surplus = await visit.Page.EvaluateAsync<int>(
-                    "() => document.documentElement.scrollWidth - document.documentElement.clientWidth");
+                    "() => document.documentElement.scrollWidth - document.documentElement.clientWidth"
+                );
                 if (surplus > 0)
                 {
                     findings.Add($"{place} is {surplus} pixels wider than a window of {width}.");

@@ -6,8 +6,7 @@ namespace Graft.Pages.Tests;
 /// <summary>Tests searching, editing and deleting table rows.</summary>
 public sealed class RowsTests(Browser browser) : IAsyncLifetime
 {
-    private const string Sql =
-        """
+    private const string Sql = """
         CREATE TABLE guest (id INTEGER PRIMARY KEY, name TEXT NOT NULL, town TEXT, street TEXT, phone TEXT, note TEXT);
         CREATE TABLE stay (id INTEGER PRIMARY KEY, guest INTEGER REFERENCES Guest ON DELETE CASCADE, nights INTEGER);
         CREATE TABLE bill (id INTEGER PRIMARY KEY, stay INTEGER REFERENCES stay(ID) ON DELETE CASCADE, cents INTEGER);
@@ -50,8 +49,9 @@ public sealed class RowsTests(Browser browser) : IAsyncLifetime
 
         await Cell(visit, "Ann Lindquist").ClickAsync();
         await visit.Button("Delete row").ClickAsync();
-        await Assertions.Expect(dialog.GetByText(
-            "4 rows will be deleted: 1 row of guest, 2 rows of stay, 1 row of bill.")).ToBeVisibleAsync();
+        await Assertions
+            .Expect(dialog.GetByText("4 rows will be deleted: 1 row of guest, 2 rows of stay, 1 row of bill."))
+            .ToBeVisibleAsync();
         await visit.Button("Delete 4 rows").ClickAsync();
         await Assertions.Expect(Cell(visit, "Ann Lindquist")).Not.ToBeVisibleAsync();
 
@@ -94,12 +94,16 @@ public sealed class RowsTests(Browser browser) : IAsyncLifetime
         await visit.GoAsync("#/schema", "Tables");
 
         await visit.Button("Import a CSV file").ClickAsync();
-        await visit.Page.GetByLabel("CSV file", new() { Exact = true }).SetInputFilesAsync(new FilePayload
-        {
-            Name = "Price list.csv",
-            MimeType = "text/csv",
-            Buffer = "article;price\r\nKäse;1,50\r\nBrot;3\r\n"u8.ToArray(),
-        });
+        await visit
+            .Page.GetByLabel("CSV file", new() { Exact = true })
+            .SetInputFilesAsync(
+                new FilePayload
+                {
+                    Name = "Price list.csv",
+                    MimeType = "text/csv",
+                    Buffer = "article;price\r\nKäse;1,50\r\nBrot;3\r\n"u8.ToArray(),
+                }
+            );
         await visit.Button("Import 2 rows").ClickAsync();
 
         await Assertions.Expect(visit.Heading("Price_list")).ToBeVisibleAsync();

@@ -13,15 +13,14 @@ public sealed class ScriptTests
         string folder = Path.Join(AppContext.BaseDirectory, ".playwright", "node");
         string node = Assert.Single(Directory.GetFiles(folder, "node*", SearchOption.AllDirectories));
         string[] tests = Directory.GetFiles(
-            Path.Join(SourceTree.Root, "tests", "Graft.Console.Tests", "js"), "*.test.mjs");
+            Path.Join(SourceTree.Root, "tests", "Graft.Console.Tests", "js"),
+            "*.test.mjs"
+        );
         Assert.NotEmpty(tests);
 
         using var process = Process.Start(
-            new ProcessStartInfo(node, ["--test", .. tests])
-            {
-                RedirectStandardOutput = true,
-                UseShellExecute = false,
-            })!;
+            new ProcessStartInfo(node, ["--test", .. tests]) { RedirectStandardOutput = true, UseShellExecute = false }
+        )!;
         string output = await process.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
         await process.WaitForExitAsync(TestContext.Current.CancellationToken);
 

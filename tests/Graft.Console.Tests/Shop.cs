@@ -11,8 +11,7 @@ namespace Graft.Pages.Tests;
 /// </summary>
 public sealed class Shop : IAsyncLifetime
 {
-    internal const string Sql =
-        """
+    internal const string Sql = """
         CREATE TABLE customer (id INTEGER PRIMARY KEY, name TEXT NOT NULL, note TEXT);
         CREATE TABLE invoice (id INTEGER PRIMARY KEY, customer INTEGER REFERENCES customer, cents INTEGER);
         CREATE INDEX invoice_customer ON invoice(customer);
@@ -29,9 +28,11 @@ public sealed class Shop : IAsyncLifetime
     internal Uri Address => new($"http://{Server.Server.Address}");
 
     /// <summary>Starts the server.</summary>
-    public async ValueTask InitializeAsync() => _server = await GraftTestServer.StartAsync(
-        new() { Sql = Sql, Configure = static options => options.Name = "node1" },
-        TestContext.Current.CancellationToken);
+    public async ValueTask InitializeAsync() =>
+        _server = await GraftTestServer.StartAsync(
+            new() { Sql = Sql, Configure = static options => options.Name = "node1" },
+            TestContext.Current.CancellationToken
+        );
 
     /// <summary>Stops the server.</summary>
     public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? default;

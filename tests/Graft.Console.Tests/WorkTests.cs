@@ -35,7 +35,8 @@ public sealed class WorkTests(Browser browser, Shop shop)
     {
         SqlRead read = await shop.Server.Server.Database.QueryAsync(
             new SqlQuery([new SqlStatement("SELECT count(*) FROM draft")]),
-            cancellation: TestContext.Current.CancellationToken);
+            cancellation: TestContext.Current.CancellationToken
+        );
         return ((SqlRows)read.Answer.Results[0])[0][0].Integer;
     }
 }

@@ -26,8 +26,8 @@ public sealed class JobChaosTests
         NodeWorld.Play(world => new Story(world, 132).TellAsync(), 132);
 
     [Fact]
-    public void The_invariants_hold_in_a_long_random_run() => LongRun.Play(
-        100, 0.6, seed => NodeWorld.Play(world => new Story(world, seed).TellAsync(), seed));
+    public void The_invariants_hold_in_a_long_random_run() =>
+        LongRun.Play(100, 0.6, seed => NodeWorld.Play(world => new Story(world, seed).TellAsync(), seed));
 
     private sealed class Story(NodeWorld world, ulong seed)
     {
@@ -84,10 +84,7 @@ public sealed class JobChaosTests
                 {
                     schedule.Every(what.Interval, job, (run, ended) => RunAsync(job, what, run, ended));
                 }
-            })
-            {
-                IsWhole = isWhole,
-            };
+            }) { IsWhole = isWhole };
             await _programs[name].StartAsync(name, join);
         }
 
@@ -125,8 +122,11 @@ public sealed class JobChaosTests
         {
             ScheduledRun[] before = [.. job.Running.Where(other => other != run)];
             await WaitAsync(0.1);
-            job.Faults.AddRange(before.Where(other => job.Running.Contains(other) && !job.Ignores)
-                .Select(other => $"{run.Job} runs for {run.Due:T} beside a run for {other.Due:T}"));
+            job.Faults.AddRange(
+                before
+                    .Where(other => job.Running.Contains(other) && !job.Ignores)
+                    .Select(other => $"{run.Job} runs for {run.Due:T} beside a run for {other.Due:T}")
+            );
         }
 
         private async Task DisturbAsync()
@@ -184,7 +184,8 @@ public sealed class JobChaosTests
         internal void Begin(ScheduledRun run)
         {
             Faults.AddRange(
-                Runs.Where(last => last.Fence >= run.Fence).Select(last => $"{run.Fence} came after {last.Fence}"));
+                Runs.Where(last => last.Fence >= run.Fence).Select(last => $"{run.Fence} came after {last.Fence}")
+            );
             Runs.Add(run);
             Running.Add(run);
         }

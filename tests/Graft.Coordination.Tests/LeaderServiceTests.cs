@@ -12,29 +12,32 @@ public sealed class LeaderServiceTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void The_service_runs_on_one_node_and_fails_over_after_a_partition(ulong seed) => NodeWorld.Play(
-        async world =>
-        {
-            Dictionary<string, Work> works = await StartAsync(world);
-            await world.World.UntilAsync(() => works.Values.Any(static work => work.IsRunning), "it runs");
-            (string first, Work cut) = works.Single(static work => work.Value.IsRunning);
-            FencingNumber before = cut.Fence;
+    public void The_service_runs_on_one_node_and_fails_over_after_a_partition(ulong seed) =>
+        NodeWorld.Play(
+            async world =>
+            {
+                Dictionary<string, Work> works = await StartAsync(world);
+                await world.World.UntilAsync(() => works.Values.Any(static work => work.IsRunning), "it runs");
+                (string first, Work cut) = works.Single(static work => work.Value.IsRunning);
+                FencingNumber before = cut.Fence;
 
-            world.Silence(first);
-            bool wereTwo = false;
-            await world.World.UntilAsync(
-                () =>
-                {
-                    wereTwo |= works.Values.Count(static work => work.IsRunning) > 1;
-                    return works.Any(work => work.Key != first && work.Value.IsRunning);
-                },
-                "it runs elsewhere");
+                world.Silence(first);
+                bool wereTwo = false;
+                await world.World.UntilAsync(
+                    () =>
+                    {
+                        wereTwo |= works.Values.Count(static work => work.IsRunning) > 1;
+                        return works.Any(work => work.Key != first && work.Value.IsRunning);
+                    },
+                    "it runs elsewhere"
+                );
 
-            Assert.False(wereTwo);
-            Assert.False(cut.IsRunning);
-            Assert.True(works.Values.Single(static work => work.IsRunning).Fence > before);
-        },
-        seed);
+                Assert.False(wereTwo);
+                Assert.False(cut.IsRunning);
+                Assert.True(works.Values.Single(static work => work.IsRunning).Fence > before);
+            },
+            seed
+        );
 
     /// <summary>The group may be active or quiesced, and the connections may be reset or just drop traffic.</summary>
     [Theory]
@@ -71,69 +74,77 @@ public sealed class LeaderServiceTests
                     }
 
                     await world.World.UntilAsync(
-                        () => works.Any(work => work.Key != first && work.Value.IsRunning), "it runs elsewhere");
+                        () => works.Any(work => work.Key != first && work.Value.IsRunning),
+                        "it runs elsewhere"
+                    );
                     Assert.False(wereTwo, $"Two nodes worked at a time in story {seed}.");
                 },
-                seed);
+                seed
+            );
         }
     }
 
     [Fact]
-    public void The_service_restarts_with_backoff_after_an_exception() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, Work> works = await StartAsync(world);
-        await world.World.UntilAsync(() => works.Values.Any(static work => work.IsRunning), "it runs");
-        Work work = works.Values.Single(static work => work.IsRunning);
-        work.Fails = true;
-        work.End();
+    public void The_service_restarts_with_backoff_after_an_exception() =>
+        NodeWorld.Play(async world =>
+        {
+            Dictionary<string, Work> works = await StartAsync(world);
+            await world.World.UntilAsync(() => works.Values.Any(static work => work.IsRunning), "it runs");
+            Work work = works.Values.Single(static work => work.IsRunning);
+            work.Fails = true;
+            work.End();
 
-        await world.World.DelayAsync(TimeSpan.FromSeconds(20));
+            await world.World.DelayAsync(TimeSpan.FromSeconds(20));
 
-        // Restarts after 1, 3, 7 and 15 seconds.
-        Assert.Equal(5, work.Fences.Count);
-        Assert.Equal(work.Fences.Order(), work.Fences);
-        Assert.Equal(5, work.Fences.Distinct().Count());
-    });
-
-    [Fact]
-    public void Completed_work_is_not_restarted_under_the_same_leader() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, Work> works = await StartAsync(world);
-        await world.World.UntilAsync(() => works.Values.Any(static work => work.IsRunning), "it runs");
-        Work work = works.Values.Single(static work => work.IsRunning);
-
-        work.End();
-        await world.World.DelayAsync(TimeSpan.FromMinutes(5));
-
-        Assert.Single(work.Fences);
-        Assert.DoesNotContain(works.Values, static work => work.IsRunning);
-    });
+            // Restarts after 1, 3, 7 and 15 seconds.
+            Assert.Equal(5, work.Fences.Count);
+            Assert.Equal(work.Fences.Order(), work.Fences);
+            Assert.Equal(5, work.Fences.Distinct().Count());
+        });
 
     [Fact]
-    public void A_host_that_stops_ends_the_work_first() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, Work> works = await StartAsync(world);
-        await world.World.UntilAsync(() => works.Values.Any(static work => work.IsRunning), "it runs");
-        Work work = works.Values.Single(static work => work.IsRunning);
+    public void Completed_work_is_not_restarted_under_the_same_leader() =>
+        NodeWorld.Play(async world =>
+        {
+            Dictionary<string, Work> works = await StartAsync(world);
+            await world.World.UntilAsync(() => works.Values.Any(static work => work.IsRunning), "it runs");
+            Work work = works.Values.Single(static work => work.IsRunning);
 
-        await work.Host!.StopAsync(CancellationToken.None);
+            work.End();
+            await world.World.DelayAsync(TimeSpan.FromMinutes(5));
 
-        Assert.False(work.IsRunning);
-    });
+            Assert.Single(work.Fences);
+            Assert.DoesNotContain(works.Values, static work => work.IsRunning);
+        });
+
+    [Fact]
+    public void A_host_that_stops_ends_the_work_first() =>
+        NodeWorld.Play(async world =>
+        {
+            Dictionary<string, Work> works = await StartAsync(world);
+            await world.World.UntilAsync(() => works.Values.Any(static work => work.IsRunning), "it runs");
+            Work work = works.Values.Single(static work => work.IsRunning);
+
+            await work.Host!.StopAsync(CancellationToken.None);
+
+            Assert.False(work.IsRunning);
+        });
 
     [Fact]
     public void A_service_that_is_added_twice_runs_once()
     {
         IServiceCollection services = new ServiceCollection()
-            .AddLeaderService<Work>().AddLeaderService<Other>().AddLeaderService<Work>();
+            .AddLeaderService<Work>()
+            .AddLeaderService<Other>()
+            .AddLeaderService<Work>();
 
         Type[] hosts =
         [
             .. from service in services
-               where service.ServiceType == typeof(IHostedService)
-               let host = service.ImplementationType
-               where host?.IsGenericType == true
-               select host.GenericTypeArguments[0],
+            where service.ServiceType == typeof(IHostedService)
+            let host = service.ImplementationType
+            where host?.IsGenericType == true
+            select host.GenericTypeArguments[0],
         ];
         Assert.Equal([typeof(Work), typeof(Other)], hosts);
     }
@@ -147,7 +158,10 @@ public sealed class LeaderServiceTests
         {
             var work = new Work();
             work.Host = new LeaderServiceHost<Work>(
-                work, GraftCoordination.Of(node, world.World.Time), NullLogger<Work>.Instance);
+                work,
+                GraftCoordination.Of(node, world.World.Time),
+                NullLogger<Work>.Instance
+            );
             await work.Host.StartAsync(CancellationToken.None);
             works.Add(name, work);
         }

@@ -54,14 +54,19 @@ public sealed class MachineTests
 
     [Fact]
     public async Task A_node_stops_at_a_command_of_a_newer_program() =>
-        await Assert.ThrowsAsync<UnknownBlockException>(
-            async () => await ApplyAsync(CoordinationGroup.NewMachine(), new byte[] { 99 }, 1, Noon));
+        await Assert.ThrowsAsync<UnknownBlockException>(async () =>
+            await ApplyAsync(CoordinationGroup.NewMachine(), new byte[] { 99 }, 1, Noon)
+        );
 
     private static async Task<FencingNumber> TickAsync(CoordinationMachine machine, ulong index, DateTimeOffset time) =>
         CoordinationMachine.ReadFence((await ApplyAsync(machine, CoordinationMachine.Tick, index, time)).Span);
 
     private static async Task<ReadOnlyMemory<byte>> ApplyAsync(
-        CoordinationMachine machine, ReadOnlyMemory<byte> command, ulong index, DateTimeOffset time)
+        CoordinationMachine machine,
+        ReadOnlyMemory<byte> command,
+        ulong index,
+        DateTimeOffset time
+    )
     {
         var batch = new CommandBatch();
         batch.Add(command, new AppliedAt(new LogIndex(index), time, 0));

@@ -33,7 +33,8 @@ public sealed class StoredBytesTests
             written.SequenceEqual(stored),
             mayChange
                 ? "stored-bytes.txt has others. They aren't released: GRAFT_REWRITE=1 writes it anew."
-                : $"Logs have these bytes since {CoordinationFormat.ReleasedAs}. Add a new kind instead.");
+                : $"Logs have these bytes since {CoordinationFormat.ReleasedAs}. Add a new kind instead."
+        );
     }
 
     [Fact]
@@ -41,7 +42,8 @@ public sealed class StoredBytesTests
     {
         (string Name, byte[] Bytes)[] stored =
         [
-            .. (await ReadAsync()).Select(static line => line.Split(": "))
+            .. (await ReadAsync())
+                .Select(static line => line.Split(": "))
                 .Select(static parts => (parts[0], Convert.FromHexString(parts[1]))),
         ];
         CoordinationMachine replayed = CoordinationGroup.NewMachine();
@@ -73,18 +75,33 @@ public sealed class StoredBytesTests
         }
 
         await AddAsync("time", CoordinationMachine.Tick);
-        var open = new LockCommand { Operation = LockOperation.Open, Name = "web-1", Lease = TimeSpan.FromSeconds(10) };
+        var open = new LockCommand
+        {
+            Operation = LockOperation.Open,
+            Name = "web-1",
+            Lease = TimeSpan.FromSeconds(10),
+        };
         ulong owner = LockResponse.Read((await AddAsync("lock open", open.Encode())).Span).Owner;
         ulong other = LockResponse.Read((await AddAsync("lock open other", open.Encode())).Span).Owner;
-        LockCommand Say(LockOperation operation, ulong by) => new() { Operation = operation, Owner = by, Heard = 2 };
+        LockCommand Say(LockOperation operation, ulong by) =>
+            new()
+            {
+                Operation = operation,
+                Owner = by,
+                Heard = 2,
+            };
         LockCommand acquire = Say(LockOperation.Acquire, owner) with
         {
-            Ticket = 1, Key = new LockKey(false, "invoice"), Places = 1, Waits = true,
+            Ticket = 1,
+            Key = new LockKey(false, "invoice"),
+            Places = 1,
+            Waits = true,
         };
         await AddAsync("lock acquire", acquire.Encode());
         await AddAsync(
             "lock acquire place",
-            (acquire with { Ticket = 2, Key = new LockKey(true, "pool"), Places = 300, Waits = false }).Encode());
+            (acquire with { Ticket = 2, Key = new LockKey(true, "pool"), Places = 300, Waits = false }).Encode()
+        );
         await AddAsync("lock acquire other", (acquire with { Owner = other }).Encode());
         await AddAsync("lock renew", Say(LockOperation.Renew, owner).Encode());
         LockCommand release = Say(LockOperation.Release, owner) with { Ticket = 2, IsUnsettled = true };
@@ -106,18 +123,24 @@ public sealed class StoredBytesTests
         await AddAsync("schedule defined", said.Encode());
         await AddAsync(
             "schedule began",
-            (said with { Step = ScheduleStep.Began, Text = "", Due = Noon, Missed = 2, Node = ulong.MaxValue })
-                .Encode());
+            (said with { Step = ScheduleStep.Began, Text = "", Due = Noon, Missed = 2, Node = ulong.MaxValue }).Encode()
+        );
         await AddAsync("schedule ended", (said with { Step = ScheduleStep.Ended, Text = "It failed." }).Encode());
         return [.. lines, $"snapshot: {await CaptureAsync(machine)}"];
     }
 
     private static async Task<ReadOnlyMemory<byte>> ApplyAsync(
-        CoordinationMachine machine, ReadOnlyMemory<byte> command, int position)
+        CoordinationMachine machine,
+        ReadOnlyMemory<byte> command,
+        int position
+    )
     {
         var batch = new CommandBatch();
         var at = new AppliedAt(
-            new LogIndex((ulong)position + 1), Noon.AddSeconds(position), Seed: ulong.MaxValue - (ulong)position);
+            new LogIndex((ulong)position + 1),
+            Noon.AddSeconds(position),
+            Seed: ulong.MaxValue - (ulong)position
+        );
         batch.Add(command, at);
         await machine.ApplyAsync(batch);
         return batch.AnswerAt(0);

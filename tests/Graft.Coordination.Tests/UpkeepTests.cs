@@ -6,27 +6,29 @@ namespace Graft.Coordination.Tests;
 public sealed class UpkeepTests
 {
     [Fact]
-    public void The_leader_advances_log_time_at_a_deadline() => NodeWorld.Play(async world =>
-    {
-        var parts = new Dictionary<string, ClockPart>();
-        world.Others = (name, group) => group == CoordinationGroup.Id
-            ? new CoordinationMachine(() => [parts[name] = new ClockPart()])
-            : null;
-        await world.StartThreeAsync();
-        GraftCoordination[] members =
-        [
-            .. world.Nodes.Values.Select(node => GraftCoordination.Of(node, world.World.Time)),
-        ];
-        DateTimeOffset due = world.World.Time.GetUtcNow() + TimeSpan.FromMinutes(1);
+    public void The_leader_advances_log_time_at_a_deadline() =>
+        NodeWorld.Play(async world =>
+        {
+            var parts = new Dictionary<string, ClockPart>();
+            world.Others = (name, group) =>
+                group == CoordinationGroup.Id ? new CoordinationMachine(() => [parts[name] = new ClockPart()]) : null;
+            await world.StartThreeAsync();
+            GraftCoordination[] members =
+            [
+                .. world.Nodes.Values.Select(node => GraftCoordination.Of(node, world.World.Time)),
+            ];
+            DateTimeOffset due = world.World.Time.GetUtcNow() + TimeSpan.FromMinutes(1);
 
-        await members[0].Caller.WriteAsync(ClockPart.WakeAt(due), CancellationToken.None);
-        await world.World.UntilAsync(
-            () => parts.Values.All(static part => part.Ended is not null), "it has ended on all");
+            await members[0].Caller.WriteAsync(ClockPart.WakeAt(due), CancellationToken.None);
+            await world.World.UntilAsync(
+                () => parts.Values.All(static part => part.Ended is not null),
+                "it has ended on all"
+            );
 
-        Assert.All(
-            parts.Values,
-            part => Assert.InRange(part.Ended!.Value - due, TimeSpan.Zero, TimeSpan.FromSeconds(0.1)));
-    });
+            Assert.All(parts.Values, part =>
+                Assert.InRange(part.Ended!.Value - due, TimeSpan.Zero, TimeSpan.FromSeconds(0.1))
+            );
+        });
 
     /// <summary>A state part that waits for a deadline.</summary>
     private sealed class ClockPart : ICoordinationPart
@@ -53,8 +55,6 @@ public sealed class UpkeepTests
 
         public Action<BinaryWriter> Capture() => static _ => { };
 
-        public void Restore(BinaryReader from)
-        {
-        }
+        public void Restore(BinaryReader from) { }
     }
 }

@@ -9,8 +9,9 @@ public sealed class AtomicTests(SharedServer server)
         using GraftConnection connection = server.Open();
         connection.Run("CREATE TABLE whole(n UNIQUE)");
 
-        var failed = Assert.Throws<GraftSqlException>(
-            () => connection.Run("INSERT INTO whole VALUES (1); INSERT INTO whole VALUES (1)"));
+        var failed = Assert.Throws<GraftSqlException>(() =>
+            connection.Run("INSERT INTO whole VALUES (1); INSERT INTO whole VALUES (1)")
+        );
 
         Assert.Equal((1, 2067), (failed.StatementIndex, failed.SqliteExtendedErrorCode));
         Assert.Equal(0L, connection.Ask("SELECT count(*) FROM whole"));
@@ -108,10 +109,13 @@ public sealed class AtomicTests(SharedServer server)
         connection.Run("CREATE TABLE parent(id INTEGER PRIMARY KEY); CREATE TABLE child(p REFERENCES parent)");
 
         Assert.Equal(0L, connection.Ask("PRAGMA foreign_keys"));
-        Assert.Equal(787, Assert.Throws<GraftSqlException>(
-            () => strict.Run("INSERT INTO child VALUES (7)")).SqliteExtendedErrorCode);
+        Assert.Equal(
+            787,
+            Assert.Throws<GraftSqlException>(() => strict.Run("INSERT INTO child VALUES (7)")).SqliteExtendedErrorCode
+        );
         strict.Run(
-            "PRAGMA foreign_keys = OFF; INSERT INTO child VALUES (7); DELETE FROM child; PRAGMA foreign_keys = ON;");
+            "PRAGMA foreign_keys = OFF; INSERT INTO child VALUES (7); DELETE FROM child; PRAGMA foreign_keys = ON;"
+        );
         Assert.Equal(1L, strict.Ask("PRAGMA foreign_keys"));
         Assert.Throws<GraftSqlException>(() => strict.Run("INSERT INTO child VALUES (7)"));
     }
@@ -122,7 +126,8 @@ public sealed class AtomicTests(SharedServer server)
         using GraftConnection connection = server.Open("Foreign Keys=True");
         connection.Run(
             "CREATE TABLE shelf(id INTEGER PRIMARY KEY); CREATE TABLE shelved(s REFERENCES shelf ON DELETE CASCADE); "
-            + "INSERT INTO shelf VALUES (1); INSERT INTO shelved VALUES (1)");
+                + "INSERT INTO shelf VALUES (1); INSERT INTO shelved VALUES (1)"
+        );
 
         using GraftTransaction transaction = connection.BeginTransaction();
         connection.Run("CREATE TABLE new_shelf(id INTEGER PRIMARY KEY); INSERT INTO new_shelf SELECT * FROM shelf");
@@ -147,8 +152,7 @@ public sealed class AtomicTests(SharedServer server)
         one.Run("UPDATE disputed SET n = 2");
         other.Run("UPDATE disputed SET n = 3");
 
-        var failed = await Assert.ThrowsAsync<GraftSqlException>(
-            () => transaction.CommitAsync(cancellation));
+        var failed = await Assert.ThrowsAsync<GraftSqlException>(() => transaction.CommitAsync(cancellation));
 
         Assert.Equal((5, 517, true), (failed.SqliteErrorCode, failed.SqliteExtendedErrorCode, failed.IsTransient));
         await transaction.RollbackAsync(cancellation);

@@ -16,8 +16,9 @@ public sealed class CancellationTests(SharedServer server)
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
         await using GraftConnection connection = server.Open("Default Timeout=0");
-        await using GraftTransaction? transaction =
-            isInTransaction ? await connection.BeginTransactionAsync(cancellation) : null;
+        await using GraftTransaction? transaction = isInTransaction
+            ? await connection.BeginTransactionAsync(cancellation)
+            : null;
         await using var command = new GraftCommand(Endless, connection, transaction);
 
         Task<object?> running = command.ExecuteScalarAsync(cancellation);
@@ -76,8 +77,9 @@ public sealed class CancellationTests(SharedServer server)
         await using GraftConnection connection = server.Open();
         connection.Run($"CREATE TABLE {table}(i INTEGER PRIMARY KEY, text TEXT)");
         using var cancelling = new CancellationTokenSource();
-        await using GraftTransaction? transaction =
-            isInTransaction ? await connection.BeginTransactionAsync(TestContext.Current.CancellationToken) : null;
+        await using GraftTransaction? transaction = isInTransaction
+            ? await connection.BeginTransactionAsync(TestContext.Current.CancellationToken)
+            : null;
         var command = new CommandDefinition(
             $"""
             INSERT INTO {table}
@@ -86,7 +88,8 @@ public sealed class CancellationTests(SharedServer server)
             RETURNING text
             """,
             transaction: transaction,
-            cancellationToken: cancelling.Token);
+            cancellationToken: cancelling.Token
+        );
 
         // The activity stops when the first rows have arrived.
         using var listener = new ActivityListener
@@ -95,8 +98,10 @@ public sealed class CancellationTests(SharedServer server)
             Sample = static (ref ActivityCreationOptions<ActivityContext> _) => ActivitySamplingResult.AllData,
             ActivityStopped = activity =>
             {
-                if (activity.GetTagItem("db.query.text") is string text
-                    && text.Contains(table, StringComparison.Ordinal))
+                if (
+                    activity.GetTagItem("db.query.text") is string text
+                    && text.Contains(table, StringComparison.Ordinal)
+                )
                 {
                     cancelling.Cancel();
                 }

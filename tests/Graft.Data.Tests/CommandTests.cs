@@ -8,8 +8,10 @@ public sealed class CommandTests(SharedServer server)
         using GraftConnection connection = server.Open();
 
         Assert.Equal(0, connection.Run("CREATE TABLE a_command(id INTEGER PRIMARY KEY, name TEXT)"));
-        Assert.Equal(2, connection.Run(
-            "INSERT INTO a_command(name) VALUES (@one), ($two)", ("@one", "ann"), ("two", "bob")));
+        Assert.Equal(
+            2,
+            connection.Run("INSERT INTO a_command(name) VALUES (@one), ($two)", ("@one", "ann"), ("two", "bob"))
+        );
 
         using GraftCommand command = connection.CreateCommand();
         command.CommandText = "SELECT id, name FROM a_command ORDER BY id";
@@ -58,7 +60,8 @@ public sealed class CommandTests(SharedServer server)
                 + "UPDATE finds SET b = @p2 WHERE a = @p0",
             ("p0", 1),
             ("$p1", 2),
-            ("@p2", 3));
+            ("@p2", 3)
+        );
 
         Assert.Equal("1 3, 3 1", connection.Ask("SELECT group_concat(a || ' ' || b, ', ') FROM finds"));
     }
@@ -104,8 +107,7 @@ public sealed class CommandTests(SharedServer server)
 
         Assert.Equal(44L, connection.Ask("UPDATE updated SET n = 2 WHERE id = 44; SELECT last_insert_rowid()"));
         Assert.Equal(44L, connection.Ask("SELECT last_insert_rowid() WHERE changes() = 1"));
-        Assert.Equal(
-            45L, connection.Ask("INSERT OR REPLACE INTO updated VALUES (45, 1); SELECT last_insert_rowid()"));
+        Assert.Equal(45L, connection.Ask("INSERT OR REPLACE INTO updated VALUES (45, 1); SELECT last_insert_rowid()"));
     }
 
     [Theory]
@@ -131,7 +133,8 @@ public sealed class CommandTests(SharedServer server)
         using GraftConnection connection = server.Open();
         connection.Run("CREATE TABLE heard(id INTEGER PRIMARY KEY); CREATE TABLE heard_ids(id)");
         connection.Run(
-            "CREATE TRIGGER tells AFTER INSERT ON heard BEGIN INSERT INTO heard_ids VALUES (last_insert_rowid()); END");
+            "CREATE TRIGGER tells AFTER INSERT ON heard BEGIN INSERT INTO heard_ids VALUES (last_insert_rowid()); END"
+        );
 
         connection.Run("INSERT INTO heard VALUES (7)");
         connection.Run("INSERT INTO heard VALUES (9)");

@@ -10,21 +10,30 @@ internal static class Commands
     }
 
     internal static object? Ask(
-        this GraftConnection connection, string sql, params (string Name, object Value)[] values)
+        this GraftConnection connection,
+        string sql,
+        params (string Name, object Value)[] values
+    )
     {
         using GraftCommand command = Make(connection, sql, values);
         return command.ExecuteScalar();
     }
 
     internal static async Task<int> SendAsync(
-        this GraftConnection connection, string sql, CancellationToken cancellation)
+        this GraftConnection connection,
+        string sql,
+        CancellationToken cancellation
+    )
     {
         await using GraftCommand command = Make(connection, sql, []);
         return await command.ExecuteNonQueryAsync(cancellation);
     }
 
     internal static async Task<object?> FetchAsync(
-        this GraftConnection connection, string sql, CancellationToken cancellation)
+        this GraftConnection connection,
+        string sql,
+        CancellationToken cancellation
+    )
     {
         await using GraftCommand command = Make(connection, sql, []);
         return await command.ExecuteScalarAsync(cancellation);

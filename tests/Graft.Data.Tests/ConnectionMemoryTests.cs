@@ -54,25 +54,26 @@ public sealed class ConnectionMemoryTests(SharedServer server)
         using SqliteConnection local = LocalSqlite.Open();
         string table = $"long_memory_{isInTransaction}_{isRead}";
 
-        string[] told = [.. new DbConnection[] { local, graft }.Select(connection =>
-        {
-            connection.Execute($"CREATE TABLE {table}(id INTEGER PRIMARY KEY, text)");
-            connection.Execute($"INSERT INTO {table} VALUES (-5, '')");
-            using DbTransaction? transaction = isInTransaction ? connection.BeginTransaction() : null;
-            using (DbCommand command = connection.CreateCommand())
+        string[] told =
+        [
+            .. new DbConnection[] { local, graft }.Select(connection =>
             {
-                command.Transaction = transaction;
-                command.CommandText = $"INSERT INTO {table} {Long} RETURNING text";
-                using DbDataReader reader = command.ExecuteReader();
-                while (reader.Read() && isRead)
+                connection.Execute($"CREATE TABLE {table}(id INTEGER PRIMARY KEY, text)");
+                connection.Execute($"INSERT INTO {table} VALUES (-5, '')");
+                using DbTransaction? transaction = isInTransaction ? connection.BeginTransaction() : null;
+                using (DbCommand command = connection.CreateCommand())
                 {
+                    command.Transaction = transaction;
+                    command.CommandText = $"INSERT INTO {table} {Long} RETURNING text";
+                    using DbDataReader reader = command.ExecuteReader();
+                    while (reader.Read() && isRead) { }
                 }
-            }
 
-            string within = connection.ExecuteScalar<string>(All, transaction: transaction)!;
-            transaction?.Commit();
-            return $"{within}, {connection.ExecuteScalar<string>(All)}";
-        })];
+                string within = connection.ExecuteScalar<string>(All, transaction: transaction)!;
+                transaction?.Commit();
+                return $"{within}, {connection.ExecuteScalar<string>(All)}";
+            }),
+        ];
 
         Assert.Equal(told[0], told[1]);
     }

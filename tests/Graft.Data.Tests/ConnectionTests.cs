@@ -27,15 +27,24 @@ public sealed class ConnectionTests(SharedServer server)
     public void A_connection_string_is_read_and_written()
     {
         var builder = new GraftConnectionStringBuilder(
-            "server=a, [::1]:7000; uid=ada; pwd=secret; consistency=bounded; maxstaleness=0.5; foreign keys=no");
+            "server=a, [::1]:7000; uid=ada; pwd=secret; consistency=bounded; maxstaleness=0.5; foreign keys=no"
+        );
 
         Assert.Equal(
             ("ada", "secret", GraftConsistency.Bounded, TimeSpan.FromSeconds(0.5), false, 30),
-            (builder.Username, builder.Password, builder.Consistency, builder.MaxStaleness, builder.ForeignKeys,
-                builder.DefaultTimeout));
+            (
+                builder.Username,
+                builder.Password,
+                builder.Consistency,
+                builder.MaxStaleness,
+                builder.ForeignKeys,
+                builder.DefaultTimeout
+            )
+        );
         Assert.Equal(
             "Host=\"a, [::1]:7000\";Username=ada;Password=secret;Consistency=bounded;Max Staleness=0.5;Foreign Keys=no",
-            builder.ConnectionString);
+            builder.ConnectionString
+        );
         builder.MaxStaleness = TimeSpan.FromSeconds(2);
         builder.ForeignKeys = null;
         Assert.EndsWith("Consistency=bounded;Max Staleness=2", builder.ConnectionString, StringComparison.Ordinal);
@@ -87,65 +96,47 @@ public sealed class ConnectionTests(SharedServer server)
     {
         using SqliteConnection local = LocalSqlite.Open();
         using GraftConnection graft = server.Open();
-        Func<DbConnection, object?>[] misuses =
-        [
-            static open => With(open, "SELECT 1", static command =>
-            {
-                using DbDataReader reader = command.ExecuteReader();
-                return command.ExecuteScalar();
-            }),
-            static open => With(open, "SELECT 1", static command =>
-            {
-                using DbDataReader reader = command.ExecuteReader();
-                command.CommandText = "SELECT 2";
-                return null;
-            }),
-            static open => With(open, "SELECT 1", static command =>
-            {
-                using DbDataReader reader = command.ExecuteReader();
-                return reader.GetInt64(0);
-            }),
-            static open => With(open, "SELECT 1", static command =>
-            {
-                DbDataReader reader = command.ExecuteReader();
-                reader.Close();
-                return reader.Read();
-            }),
-            static open => With(open, "SELECT 1 AS a, 2 AS A", static command =>
-            {
-                using DbDataReader reader = command.ExecuteReader();
-                return (reader.GetOrdinal("a"), reader.GetOrdinal("A"));
-            }),
-            static open => With(open, "SELECT 1 AS ab, 2 AS AB", static command =>
-            {
-                using DbDataReader reader = command.ExecuteReader();
-                return reader.GetOrdinal("aB");
-            }),
-            static open => With(open, "SELECT 1", static command =>
-            {
-                using DbTransaction transaction = command.Connection!.BeginTransaction();
-                return command.ExecuteScalar();
-            }),
-            static open => With(open, "SELECT 1", static command =>
-            {
-                using DbTransaction transaction = command.Connection!.BeginTransaction();
-                return command.Connection.BeginTransaction();
-            }),
-            static open => With(open, "SELECT 1", static command =>
-            {
-                DbTransaction transaction = command.Connection!.BeginTransaction();
-                transaction.Commit();
-                transaction.Commit();
-                return null;
-            }),
-            static open => With(open, "SELECT 1", static command => command.CommandType = CommandType.StoredProcedure),
-            static open => With(open, "SELEC 1", static command => command.ExecuteNonQuery()),
-            static open => With(open, "SELECT * FROM missing", static command => command.ExecuteNonQuery()),
-            static open => With(open, "", static command => command.ExecuteScalar()),
-            static open => With(open, " -- nothing", static command => command.ExecuteNonQuery()),
-            static open => With(open, "SELECT 1 WHERE 0", static command => command.ExecuteScalar()),
-            static open => With(open, "SELECT NULL", static command => command.ExecuteScalar()),
-        ];
+        Func<DbConnection, object?>[] misuses = [static open => With(open, "SELECT 1", static command =>
+                {
+                    using DbDataReader reader = command.ExecuteReader();
+                    return command.ExecuteScalar();
+                }), static open => With(open, "SELECT 1", static command =>
+                {
+                    using DbDataReader reader = command.ExecuteReader();
+                    command.CommandText = "SELECT 2";
+                    return null;
+                }), static open => With(open, "SELECT 1", static command =>
+                {
+                    using DbDataReader reader = command.ExecuteReader();
+                    return reader.GetInt64(0);
+                }), static open => With(open, "SELECT 1", static command =>
+                {
+                    DbDataReader reader = command.ExecuteReader();
+                    reader.Close();
+                    return reader.Read();
+                }), static open => With(open, "SELECT 1 AS a, 2 AS A", static command =>
+                {
+                    using DbDataReader reader = command.ExecuteReader();
+                    return (reader.GetOrdinal("a"), reader.GetOrdinal("A"));
+                }), static open => With(open, "SELECT 1 AS ab, 2 AS AB", static command =>
+                {
+                    using DbDataReader reader = command.ExecuteReader();
+                    return reader.GetOrdinal("aB");
+                }), static open => With(open, "SELECT 1", static command =>
+                {
+                    using DbTransaction transaction = command.Connection!.BeginTransaction();
+                    return command.ExecuteScalar();
+                }), static open => With(open, "SELECT 1", static command =>
+                {
+                    using DbTransaction transaction = command.Connection!.BeginTransaction();
+                    return command.Connection.BeginTransaction();
+                }), static open => With(open, "SELECT 1", static command =>
+                {
+                    DbTransaction transaction = command.Connection!.BeginTransaction();
+                    transaction.Commit();
+                    transaction.Commit();
+                    return null;
+                }), static open => With(open, "SELECT 1", static command => command.CommandType = CommandType.StoredProcedure), static open => With(open, "SELEC 1", static command => command.ExecuteNonQuery()), static open => With(open, "SELECT * FROM missing", static command => command.ExecuteNonQuery()), static open => With(open, "", static command => command.ExecuteScalar()), static open => With(open, " -- nothing", static command => command.ExecuteNonQuery()), static open => With(open, "SELECT 1 WHERE 0", static command => command.ExecuteScalar()), static open => With(open, "SELECT NULL", static command => command.ExecuteScalar())];
 
         foreach (Func<DbConnection, object?> misuse in misuses)
         {
@@ -173,8 +164,9 @@ public sealed class ConnectionTests(SharedServer server)
     {
         await using var connection = new GraftConnection(server.ConnectionString);
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => connection.OpenAsync(new CancellationToken(canceled: true)));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+            connection.OpenAsync(new CancellationToken(canceled: true))
+        );
 
         Assert.Equal(ConnectionState.Closed, connection.State);
     }
@@ -206,7 +198,8 @@ public sealed class ConnectionTests(SharedServer server)
         await first.DisposeAsync();
         await using GraftTestServer second = await GraftTestServer.StartAsync(
             new GraftTestServerOptions { Configure = options => options.Listen = NodeAddress.Parse(address) },
-            cancellation);
+            cancellation
+        );
 
         clock.Now += TimeSpan.FromMinutes(1).Ticks;
         Cluster after = await source.ConnectAsync(cancellation);
@@ -271,8 +264,6 @@ public sealed class ConnectionTests(SharedServer server)
     // Behaves like a blocked UI thread.
     private sealed class NeverRuns : SynchronizationContext
     {
-        public override void Post(SendOrPostCallback d, object? state)
-        {
-        }
+        public override void Post(SendOrPostCallback d, object? state) { }
     }
 }

@@ -11,29 +11,59 @@ public sealed class DapperTests(SharedServer server)
     public async Task Rows_become_objects()
     {
         await using GraftConnection connection = server.Open();
-        await connection.ExecuteAsync("""
+        await connection.ExecuteAsync(
+            """
             CREATE TABLE owner(id INTEGER PRIMARY KEY, name TEXT NOT NULL);
             CREATE TABLE pet(id INTEGER PRIMARY KEY, name TEXT NOT NULL, owner_id INTEGER NOT NULL REFERENCES owner,
                 weight REAL, chipped INTEGER NOT NULL)
-            """);
+            """
+        );
         long ann = await connection.ExecuteScalarAsync<long>(
-            "INSERT INTO owner(name) VALUES (@Name) RETURNING id", new { Name = "ann" });
+            "INSERT INTO owner(name) VALUES (@Name) RETURNING id",
+            new { Name = "ann" }
+        );
         int inserted = await connection.ExecuteAsync(
             "INSERT INTO pet(name, owner_id, weight, chipped) VALUES (@Name, @Owner, @Weight, @Chipped)",
             new[]
             {
-                new { Name = "rex", Owner = ann, Weight = (double?)12.5, Chipped = true },
-                new { Name = "tom", Owner = ann, Weight = (double?)null, Chipped = false },
-            });
+                new
+                {
+                    Name = "rex",
+                    Owner = ann,
+                    Weight = (double?)12.5,
+                    Chipped = true,
+                },
+                new
+                {
+                    Name = "tom",
+                    Owner = ann,
+                    Weight = (double?)null,
+                    Chipped = false,
+                },
+            }
+        );
 
-        Pet[] pets = [.. await connection.QueryAsync<Pet, Owner, Pet>(
-            "SELECT p.*, o.* FROM pet AS p JOIN owner AS o ON o.id = p.owner_id WHERE p.name IN @names ORDER BY p.id",
-            static (pet, owner) => pet with { Owner = owner },
-            new { names = new List<string> { "rex", "tom", "none" } })];
+        Pet[] pets =
+        [
+            .. await connection.QueryAsync<Pet, Owner, Pet>(
+                "SELECT p.*, o.* FROM pet AS p JOIN owner AS o ON o.id = p.owner_id WHERE p.name IN @names ORDER BY p.id",
+                static (pet, owner) => pet with { Owner = owner },
+                new { names = new List<string> { "rex", "tom", "none" } }
+            ),
+        ];
 
         Assert.Equal(2, inserted);
         Assert.Equal(
-            new Pet { Id = 1, Name = "rex", Weight = 12.5, Chipped = true, Owner = new Owner(ann, "ann") }, pets[0]);
+            new Pet
+            {
+                Id = 1,
+                Name = "rex",
+                Weight = 12.5,
+                Chipped = true,
+                Owner = new Owner(ann, "ann"),
+            },
+            pets[0]
+        );
         Assert.Null(pets[1].Weight);
     }
 
@@ -43,7 +73,9 @@ public sealed class DapperTests(SharedServer server)
         await using GraftConnection connection = server.Open();
 
         await using SqlMapper.GridReader results = await connection.QueryMultipleAsync(
-            "SELECT @first; SELECT 'two' UNION ALL SELECT 'three'", new { first = 1 });
+            "SELECT @first; SELECT 'two' UNION ALL SELECT 'three'",
+            new { first = 1 }
+        );
 
         Assert.Equal(1, await results.ReadSingleAsync<int>());
         Assert.Equal(["two", "three"], await results.ReadAsync<string>());

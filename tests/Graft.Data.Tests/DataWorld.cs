@@ -20,13 +20,16 @@ internal sealed class DataWorld
     {
         Nodes = nodes;
         nodes.FlushTime = _ => FlushTime;
-        nodes.Around = (name, _) => _machines[name] = new SqliteStateMachine(new SqliteOptions
-        {
-            Directory = "/",
-            Disk = _disks.TryGetValue(name, out MemoryDisk? disk) ? disk : _disks[name] = new MemoryDisk(),
-            Inline = true,
-            Time = nodes.World.Time,
-        });
+        nodes.Around = (name, _) =>
+            _machines[name] = new SqliteStateMachine(
+                new SqliteOptions
+                {
+                    Directory = "/",
+                    Disk = _disks.TryGetValue(name, out MemoryDisk? disk) ? disk : _disks[name] = new MemoryDisk(),
+                    Inline = true,
+                    Time = nodes.World.Time,
+                }
+            );
     }
 
     internal NodeWorld Nodes { get; }
@@ -34,20 +37,23 @@ internal sealed class DataWorld
     /// <summary>How long a node's next write takes to become durable.</summary>
     internal TimeSpan FlushTime { get; set; }
 
-    internal static void Play(Func<DataWorld, Task> story, ulong seed = 1) => NodeWorld.Play(
-        async nodes =>
-        {
-            var world = new DataWorld(nodes);
-            await nodes.StartThreeAsync();
-            await new SqliteDatabase(nodes.Nodes["a"].Group(), world._machines["a"])
-                .AgreeAsync(cancellation: CancellationToken.None);
-            await story(world);
-            foreach (ClusterSource source in world._sources)
+    internal static void Play(Func<DataWorld, Task> story, ulong seed = 1) =>
+        NodeWorld.Play(
+            async nodes =>
             {
-                await source.DisposeAsync();
-            }
-        },
-        seed);
+                var world = new DataWorld(nodes);
+                await nodes.StartThreeAsync();
+                await new SqliteDatabase(nodes.Nodes["a"].Group(), world._machines["a"]).AgreeAsync(
+                    cancellation: CancellationToken.None
+                );
+                await story(world);
+                foreach (ClusterSource source in world._sources)
+                {
+                    await source.DisposeAsync();
+                }
+            },
+            seed
+        );
 
     internal Task DelayAsync(double milliseconds) => Nodes.World.DelayAsync(TimeSpan.FromMilliseconds(milliseconds));
 
@@ -59,7 +65,9 @@ internal sealed class DataWorld
         string text = $"Host={string.Join(',', _disks.Keys.Select(NodeWorld.At))};{settings}";
         var seams = new ClientSeams
         {
-            Network = Nodes.Network.At(Program), Time = Nodes.World.Time, Seed = (ulong)_sources.Count + 1,
+            Network = Nodes.Network.At(Program),
+            Time = Nodes.World.Time,
+            Seed = (ulong)_sources.Count + 1,
         };
         _sources.Add(new ClusterSource(new GraftConnectionStringBuilder(text), Nodes.World.Time, seams));
         return new GraftDataSource(text, _sources[^1]);

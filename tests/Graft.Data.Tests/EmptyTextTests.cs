@@ -9,12 +9,30 @@ namespace Graft.Data.Tests;
 public sealed class EmptyTextTests(SharedServer server)
 {
     public static TheoryData<string> Texts =>
-    [
-        "", " ", "\r\n\t", ";", ";;", " ; ; ", "-- text", "-- text\n", "--", "/* text */", "/**/", "/* two\nlines */;",
-        "/* never ended", "-- one\n;/* two */;\n-- three", "\uFEFF",
-        "SELECT 1", ";;SELECT 1;;", "-- before\nSELECT 1 -- behind", "/* a */SELECT/* b */1/* c */;/* d */",
-        "SELECT 1;;SELECT 2", "SELECT 1; -- between\n; SELECT 2 WHERE 0;/* last */", "SELECT ';' -- ;\n;SELECT 2;--",
-    ];
+        [
+            "",
+            " ",
+            "\r\n\t",
+            ";",
+            ";;",
+            " ; ; ",
+            "-- text",
+            "-- text\n",
+            "--",
+            "/* text */",
+            "/**/",
+            "/* two\nlines */;",
+            "/* never ended",
+            "-- one\n;/* two */;\n-- three",
+            "\uFEFF",
+            "SELECT 1",
+            ";;SELECT 1;;",
+            "-- before\nSELECT 1 -- behind",
+            "/* a */SELECT/* b */1/* c */;/* d */",
+            "SELECT 1;;SELECT 2",
+            "SELECT 1; -- between\n; SELECT 2 WHERE 0;/* last */",
+            "SELECT ';' -- ;\n;SELECT 2;--",
+        ];
 
     [Theory]
     [MemberData(nameof(Texts))]
@@ -72,8 +90,7 @@ public sealed class EmptyTextTests(SharedServer server)
             }
 
             yield return Outcome.Of(() => reader.GetName(0));
-        }
-        while (reader.NextResult());
+        } while (reader.NextResult());
 
         yield return Outcome.Of(() => reader.GetValue(0));
         reader.Close();

@@ -8,23 +8,93 @@ public sealed class GetterTests(SharedServer server)
 {
     private static readonly string[] DeclaredTypes =
     [
-        "", "INTEGER", "INT", "BIGINT", "TEXT", "VARCHAR(10)", "CLOB", "BLOB", "REAL", "DOUBLE PRECISION", "NUMERIC",
-        "DECIMAL(10, 2)", "DATETIME", "BOOLEAN", "GUID",
+        "",
+        "INTEGER",
+        "INT",
+        "BIGINT",
+        "TEXT",
+        "VARCHAR(10)",
+        "CLOB",
+        "BLOB",
+        "REAL",
+        "DOUBLE PRECISION",
+        "NUMERIC",
+        "DECIMAL(10, 2)",
+        "DATETIME",
+        "BOOLEAN",
+        "GUID",
     ];
 
     private static readonly string[] Values =
     [
-        "NULL", "0", "1", "-1", "65", "255", "256", "-32769", "70000", "2147483648", "9223372036854775807",
-        "-9223372036854775808", "1.0", "1.5", "-2.75", "0.1", "0.30000000000000004", "-0.0", "1e15", "1e16", "1e17",
-        "123456789012345678.0", "1e18", "1.25e19", "1e100", "0.0001", "0.00001", "1.5e-300", "123456789.123456789",
-        "9e999", "-9e999", "2451545.0", "2460000.5123", "0.75", "''", "'a'", "'ab'", "'1'", "' 12 '", "'12abc'",
-        "'1.5e3x'", "'-7'", "'+7'", "'.5'", "'5.'", "'1e'", "'99999999999999999999'", "'-99999999999999999999'",
+        "NULL",
+        "0",
+        "1",
+        "-1",
+        "65",
+        "255",
+        "256",
+        "-32769",
+        "70000",
+        "2147483648",
+        "9223372036854775807",
+        "-9223372036854775808",
+        "1.0",
+        "1.5",
+        "-2.75",
+        "0.1",
+        "0.30000000000000004",
+        "-0.0",
+        "1e15",
+        "1e16",
+        "1e17",
+        "123456789012345678.0",
+        "1e18",
+        "1.25e19",
+        "1e100",
+        "0.0001",
+        "0.00001",
+        "1.5e-300",
+        "123456789.123456789",
+        "9e999",
+        "-9e999",
+        "2451545.0",
+        "2460000.5123",
+        "0.75",
+        "''",
+        "'a'",
+        "'ab'",
+        "'1'",
+        "' 12 '",
+        "'12abc'",
+        "'1.5e3x'",
+        "'-7'",
+        "'+7'",
+        "'.5'",
+        "'5.'",
+        "'1e'",
+        "'99999999999999999999'",
+        "'-99999999999999999999'",
         "'true'",
-        "'2024-02-29'", "'2024-02-29 12:34:56.1234567'", "'2024-02-29T12:34:56Z'", "'2024-02-29 12:34:56+02:00'",
-        "'12:34:56'", "'1.02:03:04.5'", "'C0FFEE00-0000-4000-8000-00000000BEEF'",
-        "'c0ffee00-0000-4000-8000-00000000beef'", "'12345678901234567890.123456789'", "'1,234.5'", "'é€😀'",
-        "CAST('C0FFEE00-0000-4000-8000-00000000BEEF' AS BLOB)", "x''", "x'00'", "x'000102030405060708090A0B0C0D0E0F'",
-        "x'31322E35'", "x'FF61'", "CAST(x'FF61' AS TEXT)", "'a' || char(0) || 'b'",
+        "'2024-02-29'",
+        "'2024-02-29 12:34:56.1234567'",
+        "'2024-02-29T12:34:56Z'",
+        "'2024-02-29 12:34:56+02:00'",
+        "'12:34:56'",
+        "'1.02:03:04.5'",
+        "'C0FFEE00-0000-4000-8000-00000000BEEF'",
+        "'c0ffee00-0000-4000-8000-00000000beef'",
+        "'12345678901234567890.123456789'",
+        "'1,234.5'",
+        "'é€😀'",
+        "CAST('C0FFEE00-0000-4000-8000-00000000BEEF' AS BLOB)",
+        "x''",
+        "x'00'",
+        "x'000102030405060708090A0B0C0D0E0F'",
+        "x'31322E35'",
+        "x'FF61'",
+        "CAST(x'FF61' AS TEXT)",
+        "'a' || char(0) || 'b'",
     ];
 
     private static readonly Dictionary<string, Func<DbDataReader, object?>> Getters = new()
@@ -134,16 +204,24 @@ public sealed class GetterTests(SharedServer server)
             Run(graft, sql);
             foreach ((string name, Func<DbDataReader, object?> get) in Getters)
             {
-                differences.AddRange(Outcome.Differences(
-                    local, graft, $"SELECT v FROM {table} ORDER BY rowid", $"{name} of a column '{type}'", get));
+                differences.AddRange(
+                    Outcome.Differences(
+                        local,
+                        graft,
+                        $"SELECT v FROM {table} ORDER BY rowid",
+                        $"{name} of a column '{type}'",
+                        get
+                    )
+                );
             }
         }
 
         foreach ((string name, Func<DbDataReader, object?> get) in Getters)
         {
             string expressions = string.Join(" UNION ALL SELECT ", Values.Select(static value => $"({value}) AS v"));
-            differences.AddRange(Outcome.Differences(
-                local, graft, $"SELECT {expressions}", $"{name} of an expression", get));
+            differences.AddRange(
+                Outcome.Differences(local, graft, $"SELECT {expressions}", $"{name} of an expression", get)
+            );
         }
 
         Assert.True(differences.Count == 0, $"{differences.Count}:\n{string.Join('\n', differences.Take(100))}");
@@ -155,14 +233,18 @@ public sealed class GetterTests(SharedServer server)
         using SqliteConnection local = LocalSqlite.Open();
         using GraftConnection graft = server.Open();
         var random = new Random(1);
-        IEnumerable<string> numbers = Enumerable.Range(0, 2000).Select(at =>
-        {
-            int digits = random.Next(1, 20);
-            string number = string.Concat(Enumerable.Range(0, digits).Select(_ => random.Next(10)));
-            return $"{number}.{random.Next(1000)}e{random.Next(-30, 30)}";
-        });
+        IEnumerable<string> numbers = Enumerable
+            .Range(0, 2000)
+            .Select(at =>
+            {
+                int digits = random.Next(1, 20);
+                string number = string.Concat(Enumerable.Range(0, digits).Select(_ => random.Next(10)));
+                return $"{number}.{random.Next(1000)}e{random.Next(-30, 30)}";
+            });
         string values = string.Join(
-            "), (", numbers.Select(static (number, at) => at % 2 == 0 ? number : $"'{number}'"));
+            "), (",
+            numbers.Select(static (number, at) => at % 2 == 0 ? number : $"'{number}'")
+        );
         string sql = $"VALUES ({values})";
 
         string[] differences =

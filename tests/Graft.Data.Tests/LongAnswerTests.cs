@@ -17,8 +17,9 @@ public sealed class PagedResultTests(SharedServer server)
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
         await using GraftConnection connection = server.Open();
-        await using GraftTransaction? transaction =
-            isInTransaction ? await connection.BeginTransactionAsync(cancellation) : null;
+        await using GraftTransaction? transaction = isInTransaction
+            ? await connection.BeginTransactionAsync(cancellation)
+            : null;
         await using GraftCommand command = connection.CreateCommand();
         command.CommandText = $"{Rows}; SELECT 'after'";
 
@@ -141,9 +142,7 @@ public sealed class PagedResultTests(SharedServer server)
             command.Cancel();
             await Assert.ThrowsAnyAsync<OperationCanceledException>(async () =>
             {
-                while (await reader.ReadAsync(cancellation))
-                {
-                }
+                while (await reader.ReadAsync(cancellation)) { }
             });
         }
 
@@ -161,9 +160,7 @@ public sealed class PagedResultTests(SharedServer server)
         var failed = Assert.Throws<GraftSqlException>(() =>
         {
             using GraftDataReader reader = command.ExecuteReader();
-            while (reader.Read())
-            {
-            }
+            while (reader.Read()) { }
 
             reader.NextResult();
         });

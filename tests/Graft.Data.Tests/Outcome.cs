@@ -28,25 +28,31 @@ internal static class Outcome
             : type;
     }
 
-    internal static string Show(object? value) => value switch
-    {
-        null => "null",
-        DBNull => "DBNull",
-        byte[] bytes => $"bytes {Convert.ToHexString(bytes)}",
-        string text => $"string '{text}'",
-        double real => $"double {real:R}",
-        float real => $"float {real:R}",
-        DateTime time => $"DateTime {time:O} {time.Kind}",
-        DateTimeOffset time => $"DateTimeOffset {time:O}",
-        Stream stream => $"stream {Show(((MemoryStream)stream).ToArray())}",
-        TextReader reader => $"reader {Show(reader.ReadToEnd())}",
-        Type type => $"type {type.Name}",
-        _ => string.Create(CultureInfo.InvariantCulture, $"{value.GetType().Name} {value}"),
-    };
+    internal static string Show(object? value) =>
+        value switch
+        {
+            null => "null",
+            DBNull => "DBNull",
+            byte[] bytes => $"bytes {Convert.ToHexString(bytes)}",
+            string text => $"string '{text}'",
+            double real => $"double {real:R}",
+            float real => $"float {real:R}",
+            DateTime time => $"DateTime {time:O} {time.Kind}",
+            DateTimeOffset time => $"DateTimeOffset {time:O}",
+            Stream stream => $"stream {Show(((MemoryStream)stream).ToArray())}",
+            TextReader reader => $"reader {Show(reader.ReadToEnd())}",
+            Type type => $"type {type.Name}",
+            _ => string.Create(CultureInfo.InvariantCulture, $"{value.GetType().Name} {value}"),
+        };
 
     /// <summary>Compares two databases with the same contents.</summary>
     internal static IEnumerable<string> Differences(
-        DbConnection local, DbConnection graft, string sql, string what, Func<DbDataReader, object?> get)
+        DbConnection local,
+        DbConnection graft,
+        string sql,
+        string what,
+        Func<DbDataReader, object?> get
+    )
     {
         using DbCommand one = local.CreateCommand();
         using DbCommand other = graft.CreateCommand();

@@ -13,11 +13,15 @@ public sealed class ParallelCallsTests(SharedServer server)
     {
         await using GraftConnection connection = server.Open();
         connection.Run("CREATE TABLE together(n)");
-        await using GraftTransaction transaction =
-            await connection.BeginTransactionAsync(TestContext.Current.CancellationToken);
+        await using GraftTransaction transaction = await connection.BeginTransactionAsync(
+            TestContext.Current.CancellationToken
+        );
 
-        await Task.WhenAll(Enumerable.Range(1, 5).Select(
-            n => connection.ExecuteAsync("INSERT INTO together VALUES (@n)", new { n }, transaction)));
+        await Task.WhenAll(
+            Enumerable
+                .Range(1, 5)
+                .Select(n => connection.ExecuteAsync("INSERT INTO together VALUES (@n)", new { n }, transaction))
+        );
         await transaction.CommitAsync(TestContext.Current.CancellationToken);
 
         Assert.Equal("1,2,3,4,5", connection.Ask("SELECT group_concat(n) FROM together"));

@@ -19,19 +19,27 @@ public sealed class SchemaTests(SharedServer server)
         using SqliteConnection local = LocalSqlite.Open();
         using GraftConnection graft = server.Open();
 
-        string[][] described = [.. new DbConnection[] { local, graft }.Select(connection =>
-        {
-            using DbCommand command = connection.CreateCommand();
-            command.CommandText = Tables;
-            command.ExecuteNonQuery();
-            command.CommandText = Sql;
-            using DbDataReader reader = command.ExecuteReader();
-            DataTable table = reader.GetSchemaTable()!;
-            return table.Columns.Cast<DataColumn>().Where(static column => column.ColumnName != "BaseServerName")
-                .SelectMany(column => table.Rows.Cast<DataRow>().Select(
-                    row => $"{row["ColumnName"]}.{column.ColumnName}: {Outcome.Show(row[column])}"))
-                .ToArray();
-        })];
+        string[][] described =
+        [
+            .. new DbConnection[] { local, graft }.Select(connection =>
+            {
+                using DbCommand command = connection.CreateCommand();
+                command.CommandText = Tables;
+                command.ExecuteNonQuery();
+                command.CommandText = Sql;
+                using DbDataReader reader = command.ExecuteReader();
+                DataTable table = reader.GetSchemaTable()!;
+                return table
+                    .Columns.Cast<DataColumn>()
+                    .Where(static column => column.ColumnName != "BaseServerName")
+                    .SelectMany(column =>
+                        table
+                            .Rows.Cast<DataRow>()
+                            .Select(row => $"{row["ColumnName"]}.{column.ColumnName}: {Outcome.Show(row[column])}")
+                    )
+                    .ToArray();
+            }),
+        ];
 
         Assert.Equal(described[0], described[1]);
     }
@@ -57,11 +65,13 @@ public sealed class SchemaTests(SharedServer server)
     public void A_database_lists_its_tables_columns_and_keys()
     {
         using GraftConnection connection = server.Open();
-        connection.Run("""
+        connection.Run(
+            """
             CREATE TABLE listed_parent(id INTEGER PRIMARY KEY);
             CREATE TABLE listed_child(parent REFERENCES listed_parent(id), name TEXT NOT NULL DEFAULT 'x');
             CREATE UNIQUE INDEX listed_index ON listed_child(name);
-            """);
+            """
+        );
 
         Assert.Equal("listed_child", connection.GetSchema("tables", ["listed_child"]).Rows[0]["TABLE_NAME"]);
         DataTable columns = connection.GetSchema("Columns", ["listed_child"]);
@@ -70,9 +80,9 @@ public sealed class SchemaTests(SharedServer server)
         Assert.Equal("listed_index", connection.GetSchema("IndexColumns", ["listed_child"]).Rows[0]["INDEX_NAME"]);
         DataTable keys = connection.GetSchema("ForeignKeys", ["listed_child"]);
         Assert.Equal("listed_parent", keys.Rows[0]["REFERENCED_TABLE_NAME"]);
-        Assert.All(
-            connection.GetSchema().Rows.Cast<DataRow>(),
-            row => Assert.NotNull(connection.GetSchema((string)row["CollectionName"])));
+        Assert.All(connection.GetSchema().Rows.Cast<DataRow>(), row =>
+            Assert.NotNull(connection.GetSchema((string)row["CollectionName"]))
+        );
         Assert.Throws<ArgumentException>(() => connection.GetSchema("Colours"));
     }
 }

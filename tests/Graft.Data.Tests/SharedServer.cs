@@ -11,8 +11,8 @@ public sealed class SharedServer : IAsyncLifetime
 
     public string ConnectionString => _server!.ConnectionString;
 
-    public async ValueTask InitializeAsync() => _server =
-        await GraftTestServer.StartAsync(cancellation: TestContext.Current.CancellationToken);
+    public async ValueTask InitializeAsync() =>
+        _server = await GraftTestServer.StartAsync(cancellation: TestContext.Current.CancellationToken);
 
     public ValueTask DisposeAsync() => _server!.DisposeAsync();
 

@@ -22,7 +22,8 @@ public sealed class StatementTextTests
     [InlineData("SELECT ';'; INSERT INTO t VALUES (\";\")", "Read Write")]
     [InlineData(
         "CREATE TRIGGER a AFTER INSERT ON t BEGIN DELETE FROM u; SELECT CASE 1 WHEN 1 THEN 2 END; END; SELECT 1",
-        "Write Read")]
+        "Write Read"
+    )]
     [InlineData("CREATE TEMP TRIGGER a AFTER INSERT ON t BEGIN DELETE FROM u; END", "Write")]
     [InlineData("CREATE TABLE begin_end(a); SELECT 1", "Write Read")]
     [InlineData("", "")]
@@ -34,10 +35,12 @@ public sealed class StatementTextTests
     [Fact]
     public void Statements_that_differ_in_the_names_of_parameters_become_the_same_text()
     {
-        IReadOnlyList<StatementText> statements = StatementText.Split("""
+        IReadOnlyList<StatementText> statements = StatementText.Split(
+            """
             INSERT INTO t VALUES (@p0, '@p1', @p1, @p0) RETURNING 1;
             INSERT INTO t VALUES (@p2, '@p1', @p3, @p2) RETURNING 1;
-            """);
+            """
+        );
 
         Assert.Equal("INSERT INTO t VALUES (?1, '@p1', ?2, ?1) RETURNING 1", statements[0].Sql);
         Assert.Equal(statements[0].Sql, statements[1].Sql);

@@ -13,9 +13,8 @@ public sealed class TelemetryTests(SharedServer server)
         using var listener = new ActivityListener
         {
             ShouldListenTo = static source => source.Name == "Graft.Data",
-            Sample = (ref ActivityCreationOptions<ActivityContext> options) => options.Parent.TraceId == outer.TraceId
-                ? ActivitySamplingResult.AllData
-                : ActivitySamplingResult.None,
+            Sample = (ref ActivityCreationOptions<ActivityContext> options) =>
+                options.Parent.TraceId == outer.TraceId ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
             ActivityStopped = seen.Add,
         };
         ActivitySource.AddActivityListener(listener);

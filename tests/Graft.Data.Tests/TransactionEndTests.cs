@@ -36,17 +36,23 @@ public sealed class TransactionEndTests(SharedServer server)
         using SqliteConnection local = LocalSqlite.Open();
         string table = $"midway_{next.Length}";
 
-        string[] told = [.. new DbConnection[] { local, graft }.Select(connection =>
-        {
-            connection.Execute($"CREATE TABLE {table}(n INTEGER PRIMARY KEY)");
-            string insert = $"INSERT INTO {table} VALUES";
-            string first = Outcome.Of(
-                () => connection.Execute($"BEGIN; {insert} (1); {insert} (1); {insert} (2); COMMIT"));
-            string second = Outcome.Of(() => connection.Execute(string.Format(null, next, table)));
-            string rows = Outcome.Of(() => connection.ExecuteScalar<string>($"SELECT group_concat(n) FROM {table}"));
-            string third = Outcome.Of(() => connection.Execute("COMMIT") >= 0);
-            return string.Join('\n', first, second, rows, third);
-        })];
+        string[] told =
+        [
+            .. new DbConnection[] { local, graft }.Select(connection =>
+            {
+                connection.Execute($"CREATE TABLE {table}(n INTEGER PRIMARY KEY)");
+                string insert = $"INSERT INTO {table} VALUES";
+                string first = Outcome.Of(() =>
+                    connection.Execute($"BEGIN; {insert} (1); {insert} (1); {insert} (2); COMMIT")
+                );
+                string second = Outcome.Of(() => connection.Execute(string.Format(null, next, table)));
+                string rows = Outcome.Of(() =>
+                    connection.ExecuteScalar<string>($"SELECT group_concat(n) FROM {table}")
+                );
+                string third = Outcome.Of(() => connection.Execute("COMMIT") >= 0);
+                return string.Join('\n', first, second, rows, third);
+            }),
+        ];
 
         Assert.Equal(told[0], told[1]);
     }
@@ -54,8 +60,7 @@ public sealed class TransactionEndTests(SharedServer server)
     [Fact]
     public async Task Cancelling_a_script_rolls_back_the_transaction_it_began()
     {
-        const string Endless =
-            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n";
+        const string Endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n";
         await using GraftConnection connection = server.Open("Default Timeout=0");
         await using GraftCommand command = connection.CreateCommand();
         command.CommandText = $"BEGIN; CREATE TABLE left_behind(n); SELECT 1; {Endless}; ROLLBACK";
@@ -71,8 +76,8 @@ public sealed class TransactionEndTests(SharedServer server)
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_retried_commit_reports_the_outcome_of_the_first(bool isCommit) => DataWorld.Play(
-        async world =>
+    public void A_retried_commit_reports_the_outcome_of_the_first(bool isCommit) =>
+        DataWorld.Play(async world =>
         {
             world.FlushTime = TimeSpan.FromMilliseconds(20);
             GraftDataSource source = world.Connect();
@@ -88,10 +93,12 @@ public sealed class TransactionEndTests(SharedServer server)
             await world.DelayAsync(10);
             world.CutOff();
             GraftSqlException first = await Assert.ThrowsAsync<GraftSqlException>(() => commit);
-            GraftSqlException second = await Assert.ThrowsAsync<GraftSqlException>(
-                () => transaction.CommitAsync(CancellationToken.None));
-            GraftSqlException third = await Assert.ThrowsAsync<GraftSqlException>(
-                () => transaction.RollbackAsync(CancellationToken.None));
+            GraftSqlException second = await Assert.ThrowsAsync<GraftSqlException>(() =>
+                transaction.CommitAsync(CancellationToken.None)
+            );
+            GraftSqlException third = await Assert.ThrowsAsync<GraftSqlException>(() =>
+                transaction.RollbackAsync(CancellationToken.None)
+            );
             Assert.Equal([true, true, true], new[] { first, second, third }.Select(each => each.IsOutcomeUnknown));
 
             world.Heal();
@@ -101,8 +108,9 @@ public sealed class TransactionEndTests(SharedServer server)
             }
             else
             {
-                GraftSqlException late = await Assert.ThrowsAsync<GraftSqlException>(
-                    () => transaction.RollbackAsync(CancellationToken.None));
+                GraftSqlException late = await Assert.ThrowsAsync<GraftSqlException>(() =>
+                    transaction.RollbackAsync(CancellationToken.None)
+                );
                 Assert.Contains("the transaction has been committed", late.Message, StringComparison.Ordinal);
             }
 

@@ -1,6 +1,6 @@
 using Dapper;
-using Graft.TestServer;
 using Graft.Testing;
+using Graft.TestServer;
 using SqliteCommand = Graft.Data.GraftCommand;
 using SqliteConnection = Graft.Data.GraftConnection;
 using SqliteDataReader = Graft.Data.GraftDataReader;

@@ -33,7 +33,9 @@ internal sealed class DiskNodes(WorldContext world, string root) : IAsyncDisposa
         {
             var options = new NodeOptions
             {
-                Listen = At(name), Found = _nodes.Count == 0, SnapshotLogBytes = BytesMax,
+                Listen = At(name),
+                Found = _nodes.Count == 0,
+                SnapshotLogBytes = BytesMax,
             };
             if (_nodes.Count > 0)
             {
@@ -53,9 +55,12 @@ internal sealed class DiskNodes(WorldContext world, string root) : IAsyncDisposa
             var machine = new PageStateMachine(
                 new PageOptions
                 {
-                    Directory = Path.Combine(directory, "state"), Inline = true, JournalBytesMax = BytesMax,
+                    Directory = Path.Combine(directory, "state"),
+                    Inline = true,
+                    JournalBytesMax = BytesMax,
                 },
-                world.Time);
+                world.Time
+            );
             _machines.Add(machine);
             _nodes.Add(await GraftNode.StartAsync(options, seams, _ => machine, CancellationToken.None));
         }
@@ -65,12 +70,11 @@ internal sealed class DiskNodes(WorldContext world, string root) : IAsyncDisposa
     internal async Task CompareAsync()
     {
         var digests = new List<UInt128>();
-        LogIndex last = (await Leader.Group().WaitAsync(
-            cancellation: TestContext.Current.CancellationToken)).Applied;
+        LogIndex last = (await Leader.Group().WaitAsync(cancellation: TestContext.Current.CancellationToken)).Applied;
         foreach ((GraftNode node, PageStateMachine machine) in _nodes.Zip(_machines))
         {
-            await node.Group().WaitAsync(
-                ReadConsistency.AtLeast(last), cancellation: TestContext.Current.CancellationToken);
+            await node.Group()
+                .WaitAsync(ReadConsistency.AtLeast(last), cancellation: TestContext.Current.CancellationToken);
             using IStateDigest? digest = await machine.BeginDigestAsync();
             digests.Add(await digest!.ComputeAsync(CancellationToken.None));
         }

@@ -88,7 +88,8 @@ public sealed class LargeCommitTests
                     await nodes.CompareAsync();
                 },
                 TimeSpan.FromHours(10),
-                clockMoves: true);
+                clockMoves: true
+            );
             TestContext.Current.TestOutputHelper?.WriteLine($"{Megabytes} MiB: {watch}");
             Assert.InRange(watch.Most, 0, 32 << 20);
         }
@@ -98,19 +99,20 @@ public sealed class LargeCommitTests
         }
     }
 
-    private static async Task CommitAsync(
-        WorldContext world, PageRun run, ulong number, int size, MemoryWatch watch)
+    private static async Task CommitAsync(WorldContext world, PageRun run, ulong number, int size, MemoryWatch watch)
     {
         PageCommit commit = run.Begin("large.db", number, PageSize, (uint)size);
         for (int first = 1; first <= size; first += MessagePages)
         {
             uint[] numbers =
-                [
-                    .. Enumerable.Range(first, Math.Min(MessagePages, size - first + 1))
-                        .Select(static page => (uint)page),
-                ];
-            PageOutcome outcome =
-                await commit.SendAsync(numbers, Draw(numbers, size), isLast: first + MessagePages > size);
+            [
+                .. Enumerable.Range(first, Math.Min(MessagePages, size - first + 1)).Select(static page => (uint)page),
+            ];
+            PageOutcome outcome = await commit.SendAsync(
+                numbers,
+                Draw(numbers, size),
+                isLast: first + MessagePages > size
+            );
             Assert.True(outcome == PageOutcome.Done, commit.Reason);
             watch.Look(first);
             await world.DelayAsync(TimeSpan.FromMilliseconds(1));

@@ -16,9 +16,11 @@ internal sealed class MemoryWatch(string root)
     /// <summary>The peak size of live objects above the initial size, in bytes.</summary>
     internal long Most { get; private set; }
 
-    public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{Most >> 20} MiB of objects, {_process >> 20} MiB of memory and {_disk >> 20} MiB of disk at most");
+    public override string ToString() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Most >> 20} MiB of objects, {_process >> 20} MiB of memory and {_disk >> 20} MiB of disk at most"
+        );
 
     internal void Begin() => _before = GC.GetTotalMemory(forceFullCollection: true);
 

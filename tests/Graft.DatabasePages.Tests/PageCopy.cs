@@ -19,7 +19,10 @@ internal sealed class PageCopy : IAsyncDisposable
         _history = history;
         var options = new PageOptions
         {
-            Directory = "/", Disk = disk, Inline = true, JournalBytesMax = journalBytesMax,
+            Directory = "/",
+            Disk = disk,
+            Inline = true,
+            JournalBytesMax = journalBytesMax,
         };
         Machine = new PageStateMachine(options, new VirtualTime());
     }
@@ -32,8 +35,9 @@ internal sealed class PageCopy : IAsyncDisposable
     internal static async Task<PageCopy> OpenAsync(PageHistory history, IDisk disk, long journalBytesMax = 20_000)
     {
         var copy = new PageCopy(history, disk, journalBytesMax);
-        IReadOnlyList<StateRow> rows =
-            await copy.Machine.OpenAsync(new MachineContext(new ClusterId(1), new NodeId(1), GraftNode.DefaultGroup));
+        IReadOnlyList<StateRow> rows = await copy.Machine.OpenAsync(
+            new MachineContext(new ClusterId(1), new NodeId(1), GraftNode.DefaultGroup)
+        );
         copy.Length = rows.Count == 0 ? 0 : (int)BinaryPrimitives.ReadUInt64LittleEndian(rows[0].Value!.Value.Span);
         Assert.Equal((ulong)copy.Length, copy.Machine.Durable.Value);
         await copy.CompareAsync();
@@ -78,7 +82,9 @@ internal sealed class PageCopy : IAsyncDisposable
         foreach ((string name, ImmutableArray<byte[]> pages) in _history.StateAt(Length))
         {
             ReadOnlyMemory<byte> answer = await Machine.QueryAsync(
-                Encoding.UTF8.GetBytes(name), TestContext.Current.CancellationToken);
+                Encoding.UTF8.GetBytes(name),
+                TestContext.Current.CancellationToken
+            );
             byte[] expected = [.. pages.SelectMany(static page => page)];
             Assert.True(answer.Span[sizeof(ulong)..].SequenceEqual(expected), $"{name} behind {Length} commands");
         }

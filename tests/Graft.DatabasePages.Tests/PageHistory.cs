@@ -16,7 +16,9 @@ internal sealed class PageHistory
     private readonly Dictionary<string, Open> _open = [];
     private readonly List<(byte[] Command, PageVerdict Verdict)> _log = [];
     private readonly List<ImmutableSortedDictionary<string, ImmutableArray<byte[]>>> _states =
-        [ImmutableSortedDictionary.Create<string, ImmutableArray<byte[]>>(StringComparer.Ordinal)];
+    [
+        ImmutableSortedDictionary.Create<string, ImmutableArray<byte[]>>(StringComparer.Ordinal),
+    ];
 
     private readonly List<bool> _areWhole = [true];
     private readonly List<LastRun> _runs = [default];
@@ -81,8 +83,16 @@ internal sealed class PageHistory
         }
     }
 
-    private byte[] DrawWhole(ulong run, string name) => Transaction.Encode(
-        PageCommandKind.Commit, run, name, ++_number, 0, 1, [(1, Transaction.DrawFirstPage(_random, 1))]);
+    private byte[] DrawWhole(ulong run, string name) =>
+        Transaction.Encode(
+            PageCommandKind.Commit,
+            run,
+            name,
+            ++_number,
+            0,
+            1,
+            [(1, Transaction.DrawFirstPage(_random, 1))]
+        );
 
     private void AddWrong(string name)
     {
@@ -157,8 +167,12 @@ internal sealed class PageHistory
 
     private static ImmutableArray<byte[]> Write(ImmutableArray<byte[]> before, uint size, List<(uint, byte[])> pages)
     {
-        byte[][] after = [.. Enumerable.Range(0, (int)size).Select(
-            place => place < before.Length ? before[place] : new byte[Transaction.PageSize])];
+        byte[][] after =
+        [
+            .. Enumerable
+                .Range(0, (int)size)
+                .Select(place => place < before.Length ? before[place] : new byte[Transaction.PageSize]),
+        ];
         foreach ((uint number, byte[] page) in pages)
         {
             after[number - 1] = page;
@@ -168,8 +182,11 @@ internal sealed class PageHistory
     }
 
     private void Add(
-        byte[] command, PageVerdict verdict, (string Name, ImmutableArray<byte[]> Pages)? change = null,
-        string? whoseEnds = null)
+        byte[] command,
+        PageVerdict verdict,
+        (string Name, ImmutableArray<byte[]> Pages)? change = null,
+        string? whoseEnds = null
+    )
     {
         if (whoseEnds is not null)
         {

@@ -33,8 +33,15 @@ internal static class Transaction
     }
 
     internal static byte[] Encode(
-        PageCommandKind kind, ulong run, string database, ulong number, int part, uint size,
-        (uint Number, byte[] Page)[] pages, int pageSize = PageSize)
+        PageCommandKind kind,
+        ulong run,
+        string database,
+        ulong number,
+        int part,
+        uint size,
+        (uint Number, byte[] Page)[] pages,
+        int pageSize = PageSize
+    )
     {
         int head = PageCommand.HeadSize(database);
         byte[] bytes = new byte[head + PageSet.SizeMax(pages.Length, pageSize)];

@@ -46,16 +46,22 @@ public sealed class ArchiveTests
 
     // Waits until the nodes report a complete archive, then reads the archive itself to verify the report.
     private static async Task<GroupHistory> UntilWholeAsync(
-        NumberedRows client, string folder, CancellationToken cancellation)
+        NumberedRows client,
+        string folder,
+        CancellationToken cancellation
+    )
     {
         while (true)
         {
             JsonElement said = await client.AskAsync("/api/v1/archive");
             Assert.Equal(folder, said.GetProperty("place").GetString());
             ulong commit = (await client.AskAsync("/api/v1/log?count=1")).GetProperty("commit").GetUInt64();
-            if (said.TryGetProperty("groups", out JsonElement groups) && groups.GetArrayLength() > 0
+            if (
+                said.TryGetProperty("groups", out JsonElement groups)
+                && groups.GetArrayLength() > 0
                 && groups[0].GetProperty("missing").GetArrayLength() == 0
-                && groups[0].GetProperty("restorable")[0].GetProperty("last").GetUInt64() >= commit)
+                && groups[0].GetProperty("restorable")[0].GetProperty("last").GetUInt64() >= commit
+            )
             {
                 break;
             }
@@ -66,12 +72,17 @@ public sealed class ArchiveTests
         using IArchiveStore store = Open(folder);
         ClusterId cluster = Assert.Single(await InventoryReader.ListClustersAsync(store, cancellation));
         return Assert.Single(
-            (await new InventoryReader(store, cluster, ArchiveKeys.None).ReadAsync(cancellation)).Histories);
+            (await new InventoryReader(store, cluster, ArchiveKeys.None).ReadAsync(cancellation)).Histories
+        );
     }
 
     /// <summary>Restores up to a log entry and returns the row count and the highest ID.</summary>
     private static async Task<(int Count, int Highest)> RestoreAsync(
-        GraftNodes nodes, string folder, GroupHistory history, LogIndex last)
+        GraftNodes nodes,
+        string folder,
+        GroupHistory history,
+        LogIndex last
+    )
     {
         string scratch = Directory.CreateDirectory(nodes.PathOf($"restored-{last}")).FullName;
         string file = Path.Join(scratch, "restored.db");
@@ -79,8 +90,13 @@ public sealed class ArchiveTests
         RestorePlan plan = history.PlanTo(last).Plan!;
         ClusterId cluster = plan.Log[0].Piece.Object.Cluster;
         var machine = new SqliteStateMachine(new SqliteOptions { Directory = Path.Join(scratch, "sqlite") });
-        await using (LogReplay replay = await LogReplay.BeginAsync(
-            machine, new MachineContext(cluster, new NodeId(1), history.Group), await LoadAsync(store, plan, scratch)))
+        await using (
+            LogReplay replay = await LogReplay.BeginAsync(
+                machine,
+                new MachineContext(cluster, new NodeId(1), history.Group),
+                await LoadAsync(store, plan, scratch)
+            )
+        )
         {
             using var reader = new PlanReader(store, ArchiveKeys.None, history, plan);
             while (await reader.ReadAsync(nodes.Bound) is { Count: > 0 } page)
@@ -101,15 +117,15 @@ public sealed class ArchiveTests
                 print(*sqlite3.connect(sys.argv[1]).execute('SELECT count(*), max(id) FROM n').fetchone())
                 """,
                 file,
-            ])
+            ]
+        )
         {
             RedirectStandardOutput = true,
             UseShellExecute = false,
         };
         using Process python = Process.Start(start)!;
         string[] found = (await python.StandardOutput.ReadToEndAsync(nodes.Bound)).Trim().Split(' ');
-        return (
-            int.Parse(found[0], CultureInfo.InvariantCulture), int.Parse(found[1], CultureInfo.InvariantCulture));
+        return (int.Parse(found[0], CultureInfo.InvariantCulture), int.Parse(found[1], CultureInfo.InvariantCulture));
     }
 
     private static async Task<SnapshotReader?> LoadAsync(IArchiveStore store, RestorePlan plan, string scratch)
@@ -167,7 +183,8 @@ public sealed class ArchiveTests
                     using HttpResponseMessage answer = await _http.PostAsJsonAsync(
                         new Uri($"http://{nodes.Addresses[at % nodes.Addresses.Count]}/db/execute"),
                         new[] { sql },
-                        nodes.Bound);
+                        nodes.Bound
+                    );
                     string text = await answer.Content.ReadAsStringAsync(nodes.Bound);
                     if (answer.IsSuccessStatusCode && !text.Contains("error", StringComparison.Ordinal))
                     {

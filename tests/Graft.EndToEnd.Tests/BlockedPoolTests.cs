@@ -14,7 +14,8 @@ public sealed class BlockedPoolTests
         await cluster.FindLeaderAsync(cancellation);
 
         (ulong Before, ulong After)[] terms = await Task.WhenAll(
-            Enumerable.Range(0, 3).Select(node => cluster[node].BlockPoolAsync(Seconds, cancellation)));
+            Enumerable.Range(0, 3).Select(node => cluster[node].BlockPoolAsync(Seconds, cancellation))
+        );
 
         Assert.All(terms, term => Assert.Equal(terms[0].Before, term.Before));
         Assert.All(terms, static term => Assert.Equal(term.Before, term.After));

@@ -89,9 +89,9 @@ public sealed class BlocksExampleTests(ITestOutputHelper output) : IAsyncDisposa
     private static void CheckNumbers(IGrouping<string, Line> account)
     {
         Assert.Equal(account.Select(static line => line.Fence).Order(), account.Select(static line => line.Fence));
-        Assert.All(
-            account.GroupBy(static line => line.Fence),
-            static same => Assert.Single(same.Select(static line => line.Process).Distinct()));
+        Assert.All(account.GroupBy(static line => line.Fence), static same =>
+            Assert.Single(same.Select(static line => line.Process).Distinct())
+        );
     }
 
     // Each line contains the due time, the number of runs missed before it, and whether it was a rerun.
@@ -105,7 +105,8 @@ public sealed class BlocksExampleTests(ITestOutputHelper output) : IAsyncDisposa
             bool isAgain = line is [.., "again"] && due == before;
             Assert.True(
                 before is null || isAgain || due - before == TimeSpan.FromSeconds(missed + 1),
-                $"{due:O} came after {before:O}, and {missed} were missed");
+                $"{due:O} came after {before:O}, and {missed} were missed"
+            );
             before = due;
         }
 
@@ -134,10 +135,21 @@ public sealed class BlocksExampleTests(ITestOutputHelper output) : IAsyncDisposa
         var process = ExampleProcess.Start(
             "Blocks",
             [
-                "--urls", _urls[machine], "--Graft:Listen", _nodes[machine], "--Books", Path.Join(_root, "books.db"),
-                "--Graft:DataDirectory", Path.Join(_root, $"{machine}"), "--Logging:LogLevel:Microsoft", "Warning",
-                "--Logging:LogLevel:Microsoft.Hosting.Lifetime", "Information", .. join,
-            ]);
+                "--urls",
+                _urls[machine],
+                "--Graft:Listen",
+                _nodes[machine],
+                "--Books",
+                Path.Join(_root, "books.db"),
+                "--Graft:DataDirectory",
+                Path.Join(_root, $"{machine}"),
+                "--Logging:LogLevel:Microsoft",
+                "Warning",
+                "--Logging:LogLevel:Microsoft.Hosting.Lifetime",
+                "Information",
+                .. join,
+            ]
+        );
         _processes[machine] = process;
         await process.ReadAllAsync(["listens on ", "Now listening on: "], cancellation);
 
@@ -153,16 +165,21 @@ public sealed class BlocksExampleTests(ITestOutputHelper output) : IAsyncDisposa
             {
                 string guest = $"{customer}-{i}";
                 string path = customer % 2 == 0 ? "tickets" : $"cakes/7?guest={guest}";
-                using HttpResponseMessage answer =
-                    await _customer.PostAsync(new Uri($"{_urls[i % 3]}/{path}"), null, cancellation);
+                using HttpResponseMessage answer = await _customer.PostAsync(
+                    new Uri($"{_urls[i % 3]}/{path}"),
+                    null,
+                    cancellation
+                );
                 Assert.NotEqual(HttpStatusCode.InternalServerError, answer.StatusCode);
                 long? number = answer.IsSuccessStatusCode
                     ? await answer.Content.ReadFromJsonAsync<long>(cancellation)
                     : null;
                 orders.Add(number, customer % 2 == 0 ? null : guest);
             }
-            catch (Exception away) when (away is HttpRequestException or IOException
-                || (away is OperationCanceledException && !cancellation.IsCancellationRequested))
+            catch (Exception away)
+                when (away is HttpRequestException or IOException
+                    || (away is OperationCanceledException && !cancellation.IsCancellationRequested)
+                )
             {
                 orders.Add(null, null);
             }

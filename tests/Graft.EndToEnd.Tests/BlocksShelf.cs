@@ -58,8 +58,10 @@ internal sealed class BlocksShelf(HttpClient customer, string[] urls)
 
         // A machine that was paused may still apply an earlier price update.
         string last = $"{_price + 1}";
-        while (await TellAsync(urls[2], $"price?cents={last}", cancellation) is null
-            || !await HoldsAsync(last, cancellation))
+        while (
+            await TellAsync(urls[2], $"price?cents={last}", cancellation) is null
+            || !await HoldsAsync(last, cancellation)
+        )
         {
             await Task.Delay(100, cancellation);
         }
@@ -82,8 +84,10 @@ internal sealed class BlocksShelf(HttpClient customer, string[] urls)
             using HttpResponseMessage answer = await customer.PostAsync(new Uri($"{url}/{path}"), null, cancellation);
             return answer.IsSuccessStatusCode ? await answer.Content.ReadAsStringAsync(cancellation) : null;
         }
-        catch (Exception away) when (away is HttpRequestException or IOException
-            || (away is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception away)
+            when (away is HttpRequestException or IOException
+                || (away is OperationCanceledException && !cancellation.IsCancellationRequested)
+            )
         {
             return null;
         }

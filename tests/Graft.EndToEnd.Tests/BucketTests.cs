@@ -39,8 +39,7 @@ public sealed class BucketTests : IAsyncDisposable
 
         await StoreContract.CheckAsync(store, _bound.Token);
 
-        Assert.Equal(
-            $"{prefix}/a/b/1", (await whole.ListAsync($"{prefix}/", "", _bound.Token)).Objects[0].Name);
+        Assert.Equal($"{prefix}/a/b/1", (await whole.ListAsync($"{prefix}/", "", _bound.Token)).Objects[0].Name);
     }
 
     [Fact]
@@ -50,7 +49,8 @@ public sealed class BucketTests : IAsyncDisposable
         Prerequisite.Require(
             _server!.WhySimple is null,
             $"These tests ran on s3rver, because {_server.WhySimple}. It fails at the second page: it encrypts by DES, "
-            + "which OpenSSL 3 doesn't have.");
+                + "which OpenSSL 3 doesn't have."
+        );
 
         await StoreContract.CheckPagesAsync(store, _bound.Token);
     }

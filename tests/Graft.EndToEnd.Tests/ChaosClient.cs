@@ -27,7 +27,12 @@ internal sealed class ChaosClient(ulong id, NodeConnections connections, bool ha
         ulong acknowledged = 0;
         for (ulong number = 1; !stop.IsCancellationRequested; number++)
         {
-            var options = new WriteOptions { Session = session, Sequence = session == 0 ? 0 : number, AnsweredBelow = session == 0 ? 0 : number };
+            var options = new WriteOptions
+            {
+                Session = session,
+                Sequence = session == 0 ? 0 : number,
+                AnsweredBelow = session == 0 ? 0 : number,
+            };
             var write = new WriteCall(WriteForm.Command, options, LedgerCommand.Encode(id, number, number % 16, 100));
             CallEnd end = await _caller.WriteAsync(write, Timeout, cancellation);
             Account.Note(number, end.Outcome);
@@ -49,7 +54,12 @@ internal sealed class ChaosClient(ulong id, NodeConnections connections, bool ha
 
     private async Task ReadAsync(ulong acknowledged, CancellationToken cancellation)
     {
-        CallEnd end = await _caller.ReadAsync(ReadConsistency.Linearizable, LedgerQuery.Last(id), Timeout, cancellation);
+        CallEnd end = await _caller.ReadAsync(
+            ReadConsistency.Linearizable,
+            LedgerQuery.Last(id),
+            Timeout,
+            cancellation
+        );
         if (end.Outcome != CallOutcome.Done || !ReadReply.TryRead(end.Body, out QueryResult result))
         {
             Account.NoteWrong($"a linearizable read failed: {end.Text}");

@@ -17,12 +17,19 @@ public sealed class ChaosCommandTests(ITestOutputHelper output)
         using CancellationTokenSource bound = HangLimit.Start();
         string[] typed =
         [
-            ExampleProcess.PathOf("Graft.Chaos"), "--layer", layer, "--minutes", "0.5", "--seed",
+            ExampleProcess.PathOf("Graft.Chaos"),
+            "--layer",
+            layer,
+            "--minutes",
+            "0.5",
+            "--seed",
             $"{Settings.ChaosSeed}",
         ];
         var start = new ProcessStartInfo("dotnet", typed)
         {
-            RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            UseShellExecute = false,
         };
 
         using Process process = Process.Start(start)!;

@@ -28,11 +28,23 @@ public sealed class ChaosTests(ITestOutputHelper output)
 
         // Small segment and snapshot thresholds force log compaction, so a node that was down needs a snapshot.
         await using ProcessCluster cluster = await ProcessCluster.StartAsync(
-            ["--segment", "1048576", "--snapshot-log", "1048576", "--trailing", "500"], cancellation);
-        NodeConnections[] connections = [.. Enumerable.Range(0, WithSession + WithoutSession).Select(_ => new NodeConnections(cluster.Addresses))];
-        ChaosClient[] clients = [.. connections.Index().Select(each => new ChaosClient((ulong)each.Index + 1, each.Item, each.Index < WithSession))];
+            ["--segment", "1048576", "--snapshot-log", "1048576", "--trailing", "500"],
+            cancellation
+        );
+        NodeConnections[] connections =
+        [
+            .. Enumerable.Range(0, WithSession + WithoutSession).Select(_ => new NodeConnections(cluster.Addresses)),
+        ];
+        ChaosClient[] clients =
+        [
+            .. connections
+                .Index()
+                .Select(each => new ChaosClient((ulong)each.Index + 1, each.Item, each.Index < WithSession)),
+        ];
         using var stop = new CancellationTokenSource();
-        Task writing = Task.WhenAll(clients.Select(client => Task.Run(() => client.RunAsync(stop.Token, cancellation), cancellation)));
+        Task writing = Task.WhenAll(
+            clients.Select(client => Task.Run(() => client.RunAsync(stop.Token, cancellation), cancellation))
+        );
         var faults = new SortedDictionary<string, int>(StringComparer.Ordinal);
 
         long start = Stopwatch.GetTimestamp();
@@ -49,7 +61,9 @@ public sealed class ChaosTests(ITestOutputHelper output)
 
         await stop.CancelAsync();
         await writing;
-        string[] reports = await Task.WhenAll(Enumerable.Range(0, 3).Select(node => cluster.ReportAsync(node, cancellation)));
+        string[] reports = await Task.WhenAll(
+            Enumerable.Range(0, 3).Select(node => cluster.ReportAsync(node, cancellation))
+        );
         foreach (NodeConnections each in connections)
         {
             await each.DisposeAsync();
@@ -57,19 +71,34 @@ public sealed class ChaosTests(ITestOutputHelper output)
 
         cluster.AssertAlive();
         output.WriteLine($"faults: {string.Join(", ", faults.Select(each => $"{each.Key} {each.Value}"))}");
-        output.WriteLine($"acknowledged {clients.Sum(each => each.Account.Acknowledged)}, rejected {clients.Sum(each => each.Account.Rejected)}, unknown {clients.Sum(each => each.Account.Unknown)}");
+        output.WriteLine(
+            $"acknowledged {clients.Sum(each => each.Account.Acknowledged)}, rejected {clients.Sum(each => each.Account.Rejected)}, unknown {clients.Sum(each => each.Account.Unknown)}"
+        );
         output.WriteLine(reports[0].Split('\n')[0]);
         Assert.Equal(reports[0], reports[1]);
         Assert.Equal(reports[0], reports[2]);
-        Dictionary<ulong, NumberRuns> ledger = reports[0].Split('\n', StringSplitOptions.RemoveEmptyEntries).Skip(1)
+        Dictionary<ulong, NumberRuns> ledger = reports[0]
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Skip(1)
             .Select(line => line.Split(' ', 2))
             .ToDictionary(row => ulong.Parse(row[0], CultureInfo.InvariantCulture), row => NumberRuns.Parse(row[1]));
-        string[] findings = [.. clients.SelectMany(client => client.Account.Compare(ledger.GetValueOrDefault(client.Id) ?? new NumberRuns()))];
+        string[] findings =
+        [
+            .. clients.SelectMany(client =>
+                client.Account.Compare(ledger.GetValueOrDefault(client.Id) ?? new NumberRuns())
+            ),
+        ];
         Assert.True(findings.Length == 0, string.Join('\n', findings));
-        Assert.All(clients, client => Assert.True(client.Account.Acknowledged > 0, $"client {client.Id} got nothing done"));
+        Assert.All(clients, client =>
+            Assert.True(client.Account.Acknowledged > 0, $"client {client.Id} got nothing done")
+        );
     }
 
-    private static async Task<string> HurtAsync(ProcessCluster cluster, SeededRandom random, CancellationToken cancellation)
+    private static async Task<string> HurtAsync(
+        ProcessCluster cluster,
+        SeededRandom random,
+        CancellationToken cancellation
+    )
     {
         int node = random.Next(0, 2);
         int kind = random.Next(0, 9);

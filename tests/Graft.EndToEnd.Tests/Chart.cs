@@ -15,10 +15,13 @@ internal static partial class Chart
     private static readonly string Folder = Path.Join(SourceTree.Root, "deploy", "chart");
 
     /// <summary>Renders the templates that have a counterpart in the plain manifests.</summary>
-    internal static string RenderAll(params (string Name, string Value)[] values) => string.Join(
-        "---\n",
-        ((string[])["services.yaml", "budget.yaml", "nodes.yaml"])
-            .Select(file => Render(file, isInstall: true, values)));
+    internal static string RenderAll(params (string Name, string Value)[] values) =>
+        string.Join(
+            "---\n",
+            ((string[])["services.yaml", "budget.yaml", "nodes.yaml"]).Select(file =>
+                Render(file, isInstall: true, values)
+            )
+        );
 
     /// <param name="template">The template's file name.</param>
     /// <param name="isInstall">True for an install, false for an upgrade.</param>
@@ -27,7 +30,10 @@ internal static partial class Chart
     {
         var stream = new YamlStream();
         stream.Load(new StringReader(File.ReadAllText(Path.Join(Folder, "values.yaml"))));
-        Dictionary<string, string> known = ((YamlMappingNode)stream.Documents[0].RootNode).Children.ToDictionary(static each => $".Values.{each.Key}", static each => $"{each.Value}");
+        Dictionary<string, string> known = ((YamlMappingNode)stream.Documents[0].RootNode).Children.ToDictionary(
+            static each => $".Values.{each.Key}",
+            static each => $"{each.Value}"
+        );
         known[".Release.Name"] = "graft";
         known[".Release.Namespace"] = "default";
         known[".Release.IsInstall"] = isInstall ? "true" : "";
@@ -63,7 +69,13 @@ internal static partial class Chart
             }
             else
             {
-                Add(known.TryGetValue(said, out string? value) ? value : throw new InvalidDataException($"The tests don't know what the chart means by {{{{ {said} }}}}."));
+                Add(
+                    known.TryGetValue(said, out string? value)
+                        ? value
+                        : throw new InvalidDataException(
+                            $"The tests don't know what the chart means by {{{{ {said} }}}}."
+                        )
+                );
             }
         }
 
@@ -74,16 +86,30 @@ internal static partial class Chart
         void Add(string part) => rendered.Append(conditions.All(static holds => holds) ? part : "");
     }
 
-    private static bool Holds(string condition, Dictionary<string, string> known) => Greater().Match(condition) is { Success: true } greater
-        ? int.Parse(known[greater.Groups["name"].Value], CultureInfo.InvariantCulture) > int.Parse(greater.Groups["than"].Value, CultureInfo.InvariantCulture)
-        : known[condition].Length > 0;
+    private static bool Holds(string condition, Dictionary<string, string> known) =>
+        Greater().Match(condition) is { Success: true } greater
+            ? int.Parse(known[greater.Groups["name"].Value], CultureInfo.InvariantCulture)
+                > int.Parse(greater.Groups["than"].Value, CultureInfo.InvariantCulture)
+            : known[condition].Length > 0;
 
-    [GeneratedRegex(@"(\s*\{\{-|\{\{) (?<said>.*?) (-\}\}\s*|\}\})", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
+    [GeneratedRegex(
+        @"(\s*\{\{-|\{\{) (?<said>.*?) (-\}\}\s*|\}\})",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Action();
 
-    [GeneratedRegex(@"\{\{- define ""graft\.cluster"" -\}\}\s*(?<body>.*?)\s*\{\{- end -\}\}\s*$", RegexOptions.ExplicitCapture | RegexOptions.Singleline, matchTimeoutMilliseconds: 10_000)]
+    [GeneratedRegex(
+        @"\{\{- define ""graft\.cluster"" -\}\}\s*(?<body>.*?)\s*\{\{- end -\}\}\s*$",
+        RegexOptions.ExplicitCapture | RegexOptions.Singleline,
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Definition();
 
-    [GeneratedRegex(@"^gt \(int (?<name>[.\w]+)\) (?<than>\d+)$", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
+    [GeneratedRegex(
+        @"^gt \(int (?<name>[.\w]+)\) (?<than>\d+)$",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Greater();
 }

@@ -42,8 +42,12 @@ internal sealed class ClientAccount(ulong id)
         IEnumerable<string> found =
         [
             .. _wrong,
-            .. from number in _done where !applied.Contains(number) select $"number {number} was acknowledged, and is lost",
-            .. from number in _rejected where applied.Contains(number) select $"number {number} was rejected, and is applied",
+            .. from number in _done
+            where !applied.Contains(number)
+            select $"number {number} was acknowledged, and is lost",
+            .. from number in _rejected
+            where applied.Contains(number)
+            select $"number {number} was rejected, and is applied",
             .. applied.Repeats > 0 ? (string[])[$"{applied.Repeats} numbers were applied twice"] : [],
             .. applied.Last > _sent ? (string[])[$"number {applied.Last} was applied, and never sent"] : [],
         ];

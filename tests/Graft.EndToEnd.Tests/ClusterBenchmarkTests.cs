@@ -36,14 +36,26 @@ public sealed class ClusterBenchmarkTests : IAsyncDisposable
     [Fact(Explicit = true)]
     public async Task A_write_under_load_uses_less_CPU_than_three_loopback_round_trips()
     {
-        _benchmark = Start("--inside", "--clients", "500", "--rounds", "3", "--seconds", "0.3", "--warm", "2", "--json");
+        _benchmark = Start(
+            "--inside",
+            "--clients",
+            "500",
+            "--rounds",
+            "3",
+            "--seconds",
+            "0.3",
+            "--warm",
+            "2",
+            "--json"
+        );
 
         double roundTrip = await NumberAsync("roundTripProcessor");
         double write = await NumberAsync("nodeMicroseconds");
 
         Assert.True(
             write < 3 * roundTrip,
-            FormattableString.Invariant($"A write took three nodes {write:0.0} µs, and a message {roundTrip:0.0} µs."));
+            FormattableString.Invariant($"A write took three nodes {write:0.0} µs, and a message {roundTrip:0.0} µs.")
+        );
         await _benchmark.AssertEndedAsync(0, Bound);
     }
 
@@ -72,16 +84,22 @@ public sealed class ClusterBenchmarkTests : IAsyncDisposable
         Directory.Delete(_root, recursive: true);
     }
 
-    private ExampleProcess Start(params string[] options) => ExampleProcess.Start("Graft.Bench", ["cluster", "--dir", _root, .. options]);
+    private ExampleProcess Start(params string[] options) =>
+        ExampleProcess.Start("Graft.Bench", ["cluster", "--dir", _root, .. options]);
 
     private async Task<double> NumberAsync(string property) =>
-        double.Parse((await _benchmark!.ReadAsync($"\"{property}\": ", Bound)).TrimEnd(','), CultureInfo.InvariantCulture);
+        double.Parse(
+            (await _benchmark!.ReadAsync($"\"{property}\": ", Bound)).TrimEnd(','),
+            CultureInfo.InvariantCulture
+        );
 
     // Every cluster process has its data directory on its command line.
     private void AssertNothingIsLeft()
     {
         Assert.Empty(Directory.EnumerateFileSystemEntries(_root));
-        Assert.DoesNotContain(Directory.EnumerateDirectories("/proc").Select(CommandOf), command => command.Contains(_root, StringComparison.Ordinal));
+        Assert.DoesNotContain(Directory.EnumerateDirectories("/proc").Select(CommandOf), command =>
+            command.Contains(_root, StringComparison.Ordinal)
+        );
     }
 
     private static string CommandOf(string process)

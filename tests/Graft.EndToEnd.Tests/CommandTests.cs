@@ -41,9 +41,13 @@ public sealed class CommandTests : IAsyncDisposable
         const string Rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 120000) ";
 
         GraftCommand all = await _nodes.ExpectAsync(
-            0, ["sql", "--mode", "csv", $"{Rows} SELECT i, printf('%0150d', i) AS j FROM n", .. peer]);
+            0,
+            ["sql", "--mode", "csv", $"{Rows} SELECT i, printf('%0150d', i) AS j FROM n", .. peer]
+        );
         GraftCommand table = await _nodes.ExpectAsync(
-            7, ["sql", "--mode", "table", $"{Rows} SELECT i, printf('%0150d', i) AS j FROM n", .. peer]);
+            7,
+            ["sql", "--mode", "table", $"{Rows} SELECT i, printf('%0150d', i) AS j FROM n", .. peer]
+        );
 
         string[] lines = all.Out.Split("\r\n");
         Assert.Equal(("i,j", 120_002, ""), (lines[0], lines.Length, lines[^1]));
@@ -61,24 +65,42 @@ public sealed class CommandTests : IAsyncDisposable
         GraftCommand table = await _nodes.ExpectAsync(0, ["bench", "--duration", "500ms", "--clients", "4", .. peer]);
         Assert.Matches("(?s)calls +[0-9,]+ .*p99.*([0-9,]+) acknowledged, \\1 found; the table was dropped", table.Out);
         Assert.All(table.Out.Split('\n'), static line => Assert.InRange(line.Length, 0, 80));
-        using (JsonDocument mixed = await JsonAsync(0, ["bench", "--duration", "300ms", "--workload", "mixed", "--rate", "100", .. peer]))
+        using (
+            JsonDocument mixed = await JsonAsync(
+                0,
+                ["bench", "--duration", "300ms", "--workload", "mixed", "--rate", "100", .. peer]
+            )
+        )
         {
-            Assert.Equal((0, false), (mixed.RootElement.GetProperty("rejected").GetInt32(), mixed.RootElement.GetProperty("rowsLost").GetBoolean()));
+            Assert.Equal(
+                (0, false),
+                (
+                    mixed.RootElement.GetProperty("rejected").GetInt32(),
+                    mixed.RootElement.GetProperty("rowsLost").GetBoolean()
+                )
+            );
         }
 
         await _nodes.ExpectAsync(0, ["command", "CREATE TABLE graft_bench(x)", .. peer]);
-        Assert.Contains("DROP TABLE graft_bench", (await _nodes.ExpectAsync(6, ["bench", .. peer])).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "DROP TABLE graft_bench",
+            (await _nodes.ExpectAsync(6, ["bench", .. peer])).Error,
+            StringComparison.Ordinal
+        );
 
         await File.WriteAllTextAsync(_nodes.PathOf("pass"), "hush-hush\n", _nodes.Bound);
-        await File.WriteAllTextAsync(_nodes.PathOf("c.yml"), $"password-file: {_nodes.PathOf("pass")}\nuser: ann-hush-hush\n", _nodes.Bound);
+        await File.WriteAllTextAsync(
+            _nodes.PathOf("c.yml"),
+            $"password-file: {_nodes.PathOf("pass")}\nuser: ann-hush-hush\n",
+            _nodes.Bound
+        );
         await _nodes.ExpectAsync(0, ["support-bundle", "x.zip", "--config", "c.yml", "--data", "n1", .. peer]);
         await using (ZipArchive archive = await ZipFile.OpenReadAsync(_nodes.PathOf("x.zip"), _nodes.Bound))
         {
             // A node that does not report its name in time is listed under its address.
-            Assert.Contains(
-                archive.Entries,
-                static entry => entry.FullName.StartsWith("nodes/", StringComparison.Ordinal)
-                    && entry.Name == "status.json");
+            Assert.Contains(archive.Entries, static entry =>
+                entry.FullName.StartsWith("nodes/", StringComparison.Ordinal) && entry.Name == "status.json"
+            );
             foreach (ZipArchiveEntry entry in archive.Entries)
             {
                 using var reader = new StreamReader(await entry.OpenAsync(_nodes.Bound));
@@ -100,7 +122,11 @@ public sealed class CommandTests : IAsyncDisposable
             File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         }
 
-        await File.WriteAllTextAsync(_nodes.PathOf("node.yml"), $"fsm: {program}\ntimeouts:\n  election: 300\n", _nodes.Bound);
+        await File.WriteAllTextAsync(
+            _nodes.PathOf("node.yml"),
+            $"fsm: {program}\ntimeouts:\n  election: 300\n",
+            _nodes.Bound
+        );
         await _nodes.StartAsync("127.0.0.1:0", "n1", "--bootstrap", "--config", _nodes.PathOf("node.yml"));
         string[] peer = ["-c", _nodes.Addresses[0]];
 
@@ -111,17 +137,44 @@ public sealed class CommandTests : IAsyncDisposable
             Assert.Equal("turing\n", answer.RootElement.GetProperty("output").GetString());
         }
 
-        Assert.Contains("not that", (await _nodes.ExpectAsync(1, ["command", "bad", .. peer])).Error, StringComparison.Ordinal);
-        Assert.Contains("takes a text and nothing else", (await _nodes.ExpectAsync(1, ["command", "x", "-p", "a=1", .. peer])).Error, StringComparison.Ordinal);
-        Assert.Contains("is a program, not SQLite", (await _nodes.ExpectAsync(6, ["sql", "SELECT 1", .. peer])).Error, StringComparison.Ordinal);
-        Assert.Contains("state machine is a program", (await _nodes.ExpectAsync(6, ["start", "127.0.0.1:0", "--data", "n2", .. peer])).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "not that",
+            (await _nodes.ExpectAsync(1, ["command", "bad", .. peer])).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "takes a text and nothing else",
+            (await _nodes.ExpectAsync(1, ["command", "x", "-p", "a=1", .. peer])).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "is a program, not SQLite",
+            (await _nodes.ExpectAsync(6, ["sql", "SELECT 1", .. peer])).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "state machine is a program",
+            (await _nodes.ExpectAsync(6, ["start", "127.0.0.1:0", "--data", "n2", .. peer])).Error,
+            StringComparison.Ordinal
+        );
 
         await _nodes[0].StopAsync(_nodes.Bound);
-        Assert.Contains("it was", (await _nodes.ExpectAsync(6, "start", _nodes.Addresses[0], "--data", "n1", "-c", _nodes.Addresses[0])).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "it was",
+            (
+                await _nodes.ExpectAsync(6, "start", _nodes.Addresses[0], "--data", "n1", "-c", _nodes.Addresses[0])
+            ).Error,
+            StringComparison.Ordinal
+        );
 
         // A node that starts before the cluster cannot know its kind of state machine, and must check it before
         // joining.
-        await using (var early = ExampleProcess.Start(GraftCommand.Project, ["start", "127.0.0.1:0", "--data", _nodes.PathOf("n3"), "--tied", .. peer]))
+        await using (
+            var early = ExampleProcess.Start(
+                GraftCommand.Project,
+                ["start", "127.0.0.1:0", "--data", _nodes.PathOf("n3"), "--tied", .. peer]
+            )
+        )
         {
             while (!early.Said.Contains("waits for a cluster", StringComparison.Ordinal))
             {
@@ -129,33 +182,79 @@ public sealed class CommandTests : IAsyncDisposable
             }
 
             await _nodes.StartAsync(_nodes.Addresses[0], "n1", ["--config", _nodes.PathOf("node.yml"), .. peer]);
-            Assert.Contains("state machine is a program", await early.AssertEndedAsync(6, _nodes.Bound), StringComparison.Ordinal);
+            Assert.Contains(
+                "state machine is a program",
+                await early.AssertEndedAsync(6, _nodes.Bound),
+                StringComparison.Ordinal
+            );
         }
 
-        Assert.Contains("there is no program", (await _nodes.ExpectAsync(2, "start", "--fsm", "./nowhere")).Error, StringComparison.Ordinal);
-        Assert.Contains("can't be executed", (await _nodes.ExpectAsync(2, "start", "--fsm", "./node.yml")).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "there is no program",
+            (await _nodes.ExpectAsync(2, "start", "--fsm", "./nowhere")).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "can't be executed",
+            (await _nodes.ExpectAsync(2, "start", "--fsm", "./node.yml")).Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Init_creates_files_for_a_cluster_with_authentication_and_tls()
     {
         await _nodes.ExpectAsync(0, "init", ".", "--secret", "--cert", "localhost,127.0.0.1");
-        string settings = string.Join('\n', (await File.ReadAllLinesAsync(_nodes.PathOf("graft.yml"), _nodes.Bound))
-            .Select(line => line.Split(": ") is [var key, var file] && File.Exists(_nodes.PathOf(file)) ? $"{key}: {_nodes.PathOf(file)}" : line));
+        string settings = string.Join(
+            '\n',
+            (await File.ReadAllLinesAsync(_nodes.PathOf("graft.yml"), _nodes.Bound)).Select(line =>
+                line.Split(": ") is [var key, var file] && File.Exists(_nodes.PathOf(file))
+                    ? $"{key}: {_nodes.PathOf(file)}"
+                    : line
+            )
+        );
         await File.WriteAllTextAsync(_nodes.PathOf("graft.yml"), settings, _nodes.Bound);
         await _nodes.StartAsync("127.0.0.1:0", "n1", "--bootstrap", "--config", _nodes.PathOf("graft.yml"));
         string[] file = ["--config", "user.yml"];
 
-        await _nodes.ExpectAsync(0, ["config", "set-context", "test", "-c", _nodes.Addresses[0], "--ca", "ca.pem", "--secret-file", "secret", .. file]);
+        await _nodes.ExpectAsync(
+            0,
+            [
+                "config",
+                "set-context",
+                "test",
+                "-c",
+                _nodes.Addresses[0],
+                "--ca",
+                "ca.pem",
+                "--secret-file",
+                "secret",
+                .. file,
+            ]
+        );
         await _nodes.ExpectAsync(0, ["config", "use-context", "test", .. file]);
         await _nodes.ExpectAsync(0, ["command", "CREATE TABLE t(x)", .. file]);
-        Assert.Contains("test *", (await _nodes.ExpectAsync(0, ["config", "use-context", .. file])).Out, StringComparison.Ordinal);
+        Assert.Contains(
+            "test *",
+            (await _nodes.ExpectAsync(0, ["config", "use-context", .. file])).Out,
+            StringComparison.Ordinal
+        );
         using (JsonDocument explained = await JsonAsync(0, ["config", "explain", "ca", .. file]))
         {
             Assert.Equal(_nodes.PathOf("ca.pem"), explained.RootElement.GetProperty("value").GetString());
         }
 
-        await _nodes.ExpectAsync(4, "query", "SELECT 1", "--config", "none", "--ca", "ca.pem", "-c", _nodes.Addresses[0]);
+        await _nodes.ExpectAsync(
+            4,
+            "query",
+            "SELECT 1",
+            "--config",
+            "none",
+            "--ca",
+            "ca.pem",
+            "-c",
+            _nodes.Addresses[0]
+        );
         await _nodes.ExpectAsync(2, ["query", "SELECT 1", "--context", "tst", .. file]);
     }
 
@@ -164,8 +263,16 @@ public sealed class CommandTests : IAsyncDisposable
     {
         Prerequisite.RequireProgram("script");
         await _nodes.StartAsync(1);
-        string command = $"exec env GRAFT_HISTORY={_nodes.PathOf("history")} GRAFT_PAGER='sed s/^/paged:/' EDITOR='sed -i s/7/9/' TERM=xterm dotnet {GraftCommand.Program} sql -c {_nodes.Addresses[0]}";
-        using Process shell = Process.Start(new ProcessStartInfo("/usr/bin/script", ["-qec", command, "/dev/null"]) { RedirectStandardInput = true, RedirectStandardOutput = true, UseShellExecute = false })!;
+        string command =
+            $"exec env GRAFT_HISTORY={_nodes.PathOf("history")} GRAFT_PAGER='sed s/^/paged:/' EDITOR='sed -i s/7/9/' TERM=xterm dotnet {GraftCommand.Program} sql -c {_nodes.Addresses[0]}";
+        using Process shell = Process.Start(
+            new ProcessStartInfo("/usr/bin/script", ["-qec", command, "/dev/null"])
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                UseShellExecute = false,
+            }
+        )!;
         try
         {
             // The terminal interprets keys that arrive while the shell is not reading, so each step waits for the
@@ -211,7 +318,18 @@ public sealed class CommandTests : IAsyncDisposable
         string[] kept = await File.ReadAllLinesAsync(_nodes.PathOf("history"), _nodes.Bound);
         const string Pasted = "INSERT INTO t\\nVALUES (7), -- a comment\\n(8);";
         Assert.Equal(
-            ["CREATE TABLE t(x);", Pasted, "DELETE FROM t;", "SELECT 'is ' || sum(x) AS s FROM t;", Pasted, Pasted.Replace('7', '9'), "SELECT t.x FROM t, t AS u;", ".events"], kept);
+            [
+                "CREATE TABLE t(x);",
+                Pasted,
+                "DELETE FROM t;",
+                "SELECT 'is ' || sum(x) AS s FROM t;",
+                Pasted,
+                Pasted.Replace('7', '9'),
+                "SELECT t.x FROM t, t AS u;",
+                ".events",
+            ],
+            kept
+        );
     }
 
     private async Task TypeAsync(Process shell, string keys, string expected)
@@ -222,7 +340,10 @@ public sealed class CommandTests : IAsyncDisposable
         char[] one = new char[1];
         while (!shown.ToString().EndsWith(expected, StringComparison.Ordinal))
         {
-            Assert.True(await shell.StandardOutput.ReadAsync(one, _nodes.Bound) > 0, $"The shell ended; it has shown: {shown}");
+            Assert.True(
+                await shell.StandardOutput.ReadAsync(one, _nodes.Bound) > 0,
+                $"The shell ended; it has shown: {shown}"
+            );
             shown.Append(one[0]);
         }
     }
@@ -237,5 +358,6 @@ public sealed class CommandTests : IAsyncDisposable
         esac
         """;
 
-    private async Task<JsonDocument> JsonAsync(int code, params string[] typed) => JsonDocument.Parse((await _nodes.ExpectAsync(code, [.. typed, "--json"])).Out);
+    private async Task<JsonDocument> JsonAsync(int code, params string[] typed) =>
+        JsonDocument.Parse((await _nodes.ExpectAsync(code, [.. typed, "--json"])).Out);
 }

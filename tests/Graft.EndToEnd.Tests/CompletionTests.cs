@@ -10,19 +10,24 @@ public sealed class CompletionTests : IDisposable
     private readonly PageSession _session = new();
 
     [Fact]
-    public async Task Bash_completes_commands_and_flags() => Assert.Equal(
-        "start status stop \n--consistency \n",
-        await RunAsync("bash", """
-            source <(graft completion bash)
-            offer() {
-              COMP_LINE=$1 COMP_POINT=${#1} COMP_CWORD=$2
-              read -ra COMP_WORDS <<<"$1"
-              _graft
-              printf '%s\n' "${COMPREPLY[@]}" | sort | tr '\n' ' '; echo
-            }
-            offer "graft st" 1
-            offer "graft query --cons" 2
-            """));
+    public async Task Bash_completes_commands_and_flags() =>
+        Assert.Equal(
+            "start status stop \n--consistency \n",
+            await RunAsync(
+                "bash",
+                """
+                source <(graft completion bash)
+                offer() {
+                  COMP_LINE=$1 COMP_POINT=${#1} COMP_CWORD=$2
+                  read -ra COMP_WORDS <<<"$1"
+                  _graft
+                  printf '%s\n' "${COMPREPLY[@]}" | sort | tr '\n' ' '; echo
+                }
+                offer "graft st" 1
+                offer "graft query --cons" 2
+                """
+            )
+        );
 
     [Fact]
     public async Task Zsh_completes_commands_whether_it_was_sourced_or_found()

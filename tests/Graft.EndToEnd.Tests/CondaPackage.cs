@@ -13,7 +13,10 @@ internal static class CondaPackage
     /// <param name="cancellation">Canceled when the test times out.</param>
     /// <returns>The package's bin directory, or null and the reason why it is unavailable.</returns>
     internal static async Task<(string? Programs, string Why)> InstallAsync(
-        string name, string version, CancellationToken cancellation)
+        string name,
+        string version,
+        CancellationToken cancellation
+    )
     {
         string kept = Path.Join(SourceTree.Root, "artifacts", "conda", $"{name}-{version}");
         if (Directory.Exists(kept))
@@ -26,17 +29,27 @@ internal static class CondaPackage
         string begun = $"{kept}.{Environment.ProcessId}";
         string[] arguments =
         [
-            "create", "--yes", "--quiet", "--no-rc", "--prefix", begun,
-            "--override-channels", "--channel", "conda-forge", $"{name}={version}",
+            "create",
+            "--yes",
+            "--quiet",
+            "--no-rc",
+            "--prefix",
+            begun,
+            "--override-channels",
+            "--channel",
+            "conda-forge",
+            $"{name}={version}",
         ];
         try
         {
-            using Process process = Process.Start(new ProcessStartInfo("micromamba", arguments)
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-                UseShellExecute = false,
-            })!;
+            using Process process = Process.Start(
+                new ProcessStartInfo("micromamba", arguments)
+                {
+                    RedirectStandardOutput = true,
+                    RedirectStandardError = true,
+                    UseShellExecute = false,
+                }
+            )!;
             Task<string> output = process.StandardOutput.ReadToEndAsync(cancellation);
             string error = await process.StandardError.ReadToEndAsync(cancellation);
             await process.WaitForExitAsync(cancellation);

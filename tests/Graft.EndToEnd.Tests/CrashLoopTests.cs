@@ -30,7 +30,7 @@ public sealed class CrashLoopTests
 
         int[] crashes = new int[Nodes];
         ulong entry = 0;
-        for (int held = 0; held < Nodes;)
+        for (int held = 0; held < Nodes; )
         {
             held = 0;
             for (int node = 0; node < Nodes; node++)
@@ -40,11 +40,20 @@ public sealed class CrashLoopTests
                     Assert.True(++crashes[node] <= 4, $"Node {node} has crashed {crashes[node]} times.");
                     await cluster.ReviveAsync(node, bound.Token);
                 }
-                else if (await AskAsync(cluster, node, ReadConsistency.Linearizable, bound.Token) is { Outcome: not CallOutcome.Done } refused
-                    && refused.Text.Contains("Each time that it was applied the process ended", StringComparison.Ordinal))
+                else if (
+                    await AskAsync(cluster, node, ReadConsistency.Linearizable, bound.Token)
+                        is { Outcome: not CallOutcome.Done } refused
+                    && refused.Text.Contains(
+                        "Each time that it was applied the process ended",
+                        StringComparison.Ordinal
+                    )
+                )
                 {
                     held++;
-                    entry = ulong.Parse(refused.Text.Split(" from entry ")[1].Split(' ')[0], CultureInfo.InvariantCulture);
+                    entry = ulong.Parse(
+                        refused.Text.Split(" from entry ")[1].Split(' ')[0],
+                        CultureInfo.InvariantCulture
+                    );
                 }
             }
         }
@@ -58,13 +67,16 @@ public sealed class CrashLoopTests
             do
             {
                 read = await AskAsync(cluster, node, ReadConsistency.Local, bound.Token);
-            }
-            while (!ReadReply.TryRead(read.Body, out report));
+            } while (!ReadReply.TryRead(read.Body, out report));
 
             Assert.StartsWith("applied 1 ", Encoding.UTF8.GetString(report.Answer.Span), StringComparison.Ordinal);
         }
 
-        CallEnd skipped = await caller.WriteAsync(new WriteCall(WriteForm.SkipEntry, default, BitConverter.GetBytes(entry)), HangLimit.Duration, bound.Token);
+        CallEnd skipped = await caller.WriteAsync(
+            new WriteCall(WriteForm.SkipEntry, default, BitConverter.GetBytes(entry)),
+            HangLimit.Duration,
+            bound.Token
+        );
         Assert.True(skipped.Outcome == CallOutcome.Done, skipped.Text);
         written = await caller.WriteAsync(Command(number: 3, register: 6), HangLimit.Duration, bound.Token);
         Assert.True(written.Outcome == CallOutcome.Done, written.Text);
@@ -76,9 +88,15 @@ public sealed class CrashLoopTests
         cluster.AssertAlive();
     }
 
-    private static WriteCall Command(ulong number, ulong register) => new(WriteForm.Command, default, LedgerCommand.Encode(Client, number, register, LedgerCommand.HeadBytes));
+    private static WriteCall Command(ulong number, ulong register) =>
+        new(WriteForm.Command, default, LedgerCommand.Encode(Client, number, register, LedgerCommand.HeadBytes));
 
-    private static async Task<CallEnd> AskAsync(ProcessCluster cluster, int node, ReadConsistency consistency, CancellationToken cancellation)
+    private static async Task<CallEnd> AskAsync(
+        ProcessCluster cluster,
+        int node,
+        ReadConsistency consistency,
+        CancellationToken cancellation
+    )
     {
         await using var connections = new NodeConnections([cluster.Addresses[node]]);
         return await new NodeCaller(connections, 0).ReadAsync(consistency, LedgerQuery.Report, Patience, cancellation);

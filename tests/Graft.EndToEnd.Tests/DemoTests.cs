@@ -37,7 +37,11 @@ public sealed class DemoTests : IAsyncDisposable
         using JsonDocument ready = JsonDocument.Parse("{" + await _demo.ReadAsync("{", Bound));
         string address = ready.RootElement.GetProperty("nodes")[0].GetProperty("address").GetString()!;
 
-        GraftCommand found = await GraftCommand.RunAsync("", ["query", "--csv", "--no-header", "SELECT count(*) FROM orders", "-c", address], Bound);
+        GraftCommand found = await GraftCommand.RunAsync(
+            "",
+            ["query", "--csv", "--no-header", "SELECT count(*) FROM orders", "-c", address],
+            Bound
+        );
         await _demo.InterruptAsync(0, Bound);
 
         Assert.Equal("1000\r\n", found.Out);
@@ -70,5 +74,6 @@ public sealed class DemoTests : IAsyncDisposable
     }
 
     // Disable diagnostics, because a killed runtime leaves its debugger pipes in TMPDIR.
-    private ExampleProcess Start(params string[] typed) => ExampleProcess.Start(GraftCommand.Project, typed, ("TMPDIR", _root), ("DOTNET_EnableDiagnostics", "0"));
+    private ExampleProcess Start(params string[] typed) =>
+        ExampleProcess.Start(GraftCommand.Project, typed, ("TMPDIR", _root), ("DOTNET_EnableDiagnostics", "0"));
 }

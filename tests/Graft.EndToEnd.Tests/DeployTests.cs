@@ -18,15 +18,26 @@ public sealed class DeployTests : IDisposable
     public async Task The_unit_starts_a_node_and_passes_systemd_verification()
     {
         string unit = Read("graft.service");
-        string command = Assert.Single(unit.Split('\n'), static line => line.StartsWith("ExecStart=/usr/bin/", StringComparison.Ordinal))["ExecStart=/usr/bin/".Length..];
-        string settings = Read("graft.default").Replace("GRAFT_LISTEN=", "export GRAFT_LISTEN=", StringComparison.Ordinal).Replace("GRAFT_CLUSTER=", "export GRAFT_CLUSTER=", StringComparison.Ordinal);
+        string command = Assert.Single(unit.Split('\n'), static line =>
+            line.StartsWith("ExecStart=/usr/bin/", StringComparison.Ordinal)
+        )["ExecStart=/usr/bin/".Length..];
+        string settings = Read("graft.default")
+            .Replace("GRAFT_LISTEN=", "export GRAFT_LISTEN=", StringComparison.Ordinal)
+            .Replace("GRAFT_CLUSTER=", "export GRAFT_CLUSTER=", StringComparison.Ordinal);
 
         Assert.Equal("", await VerifyAsync(unit.Replace("User=graft", "User=daemon", StringComparison.Ordinal)));
 
         _session.Type(new PageCommand(settings, ""));
         // The node waits until the operator bootstraps the cluster, which is a one-time command.
-        _session.Type(new PageCommand($"{command.Replace("/var/lib/graft", "data", StringComparison.Ordinal)} >node.txt 2>&1 &", ""));
-        _session.Type(new PageCommand("graft bootstrap -q", "127.0.0.1:8080 belongs to cluster c5dee98f0e06c20d4 now\n"));
+        _session.Type(
+            new PageCommand(
+                $"{command.Replace("/var/lib/graft", "data", StringComparison.Ordinal)} >node.txt 2>&1 &",
+                ""
+            )
+        );
+        _session.Type(
+            new PageCommand("graft bootstrap -q", "127.0.0.1:8080 belongs to cluster c5dee98f0e06c20d4 now\n")
+        );
         _session.Type(new PageCommand("graft status --check", "OK 1/1 voter up, can lose 0\n"));
         await _session.AssertAsync(_bound.Token);
     }
@@ -35,8 +46,9 @@ public sealed class DeployTests : IDisposable
     public async Task The_application_unit_starts_and_passes_systemd_verification()
     {
         string unit = Read("program.service");
-        string command = Assert.Single(
-            unit.Split('\n'), static line => line.StartsWith("ExecStart=", StringComparison.Ordinal));
+        string command = Assert.Single(unit.Split('\n'), static line =>
+            line.StartsWith("ExecStart=", StringComparison.Ordinal)
+        );
 
         Assert.Equal("", await VerifyAsync(unit.Replace("=/srv/site", "=/tmp", StringComparison.Ordinal)));
 
@@ -56,8 +68,17 @@ public sealed class DeployTests : IDisposable
 
         Assert.Equal(
             ["V1Service", "V1Service", "V1PodDisruptionBudget", "V1StatefulSet"],
-            KubernetesYaml.LoadAllFromString(manifests, typeMap: null, strict: true).Select(static each => each.GetType().Name));
-        Assert.ThrowsAny<YamlException>(() => KubernetesYaml.LoadAllFromString(manifests.Replace("failureThreshold:", "failureTreshold:", StringComparison.Ordinal), typeMap: null, strict: true));
+            KubernetesYaml
+                .LoadAllFromString(manifests, typeMap: null, strict: true)
+                .Select(static each => each.GetType().Name)
+        );
+        Assert.ThrowsAny<YamlException>(() =>
+            KubernetesYaml.LoadAllFromString(
+                manifests.Replace("failureThreshold:", "failureTreshold:", StringComparison.Ordinal),
+                typeMap: null,
+                strict: true
+            )
+        );
     }
 
     [Fact]
@@ -72,17 +93,39 @@ public sealed class DeployTests : IDisposable
 
         string labels = $"{set["template"]["metadata"]["labels"]}";
         Assert.Equal(labels, $"{set["selector"]["matchLabels"]}");
-        Assert.Equal(labels, $"{Assert.Single(all, static each => $"{each["kind"]}" == "PodDisruptionBudget")["spec"]["selector"]["matchLabels"]}");
+        Assert.Equal(
+            labels,
+            $"{Assert.Single(all, static each => $"{each["kind"]}" == "PodDisruptionBudget")["spec"]["selector"]["matchLabels"]}"
+        );
         YamlNode[] services = [.. all.Where(static each => $"{each["kind"]}" == "Service")];
-        Assert.Contains(services, service => $"{service["metadata"]["name"]}" == $"{set["serviceName"]}" && $"{service["spec"]["clusterIP"]}" == "None");
-        Assert.All(services, service => Assert.Equal((labels, $"{port["name"]}"), ($"{service["spec"]["selector"]}", $"{service["spec"]["ports"][0]["targetPort"]}")));
-        string[] mounted = [.. ((YamlSequenceNode)container["volumeMounts"]).Select(static mount => $"{mount["name"]}")];
-        YamlNode[] volumes = [.. (YamlSequenceNode)set["template"]["spec"]["volumes"], .. ((YamlSequenceNode)set["volumeClaimTemplates"]).Select(static claim => claim["metadata"])];
+        Assert.Contains(services, service =>
+            $"{service["metadata"]["name"]}" == $"{set["serviceName"]}" && $"{service["spec"]["clusterIP"]}" == "None"
+        );
+        Assert.All(services, service =>
+            Assert.Equal(
+                (labels, $"{port["name"]}"),
+                ($"{service["spec"]["selector"]}", $"{service["spec"]["ports"][0]["targetPort"]}")
+            )
+        );
+        string[] mounted =
+        [
+            .. ((YamlSequenceNode)container["volumeMounts"]).Select(static mount => $"{mount["name"]}"),
+        ];
+        YamlNode[] volumes =
+        [
+            .. (YamlSequenceNode)set["template"]["spec"]["volumes"],
+            .. ((YamlSequenceNode)set["volumeClaimTemplates"]).Select(static claim => claim["metadata"]),
+        ];
         Assert.Equal(mounted.Order(), volumes.Select(static volume => $"{volume["name"]}").Order());
 
         // PodTests exercises these endpoints.
-        Assert.Equal(("/livez", "/readyz"), ($"{container["livenessProbe"]["httpGet"]["path"]}", $"{container["readinessProbe"]["httpGet"]["path"]}"));
-        Assert.All((string[])["livenessProbe", "readinessProbe"], probe => Assert.Equal($"{port["name"]}", $"{container[probe]["httpGet"]["port"]}"));
+        Assert.Equal(
+            ("/livez", "/readyz"),
+            ($"{container["livenessProbe"]["httpGet"]["path"]}", $"{container["readinessProbe"]["httpGet"]["path"]}")
+        );
+        Assert.All((string[])["livenessProbe", "readinessProbe"], probe =>
+            Assert.Equal($"{port["name"]}", $"{container[probe]["httpGet"]["port"]}")
+        );
     }
 
     [Fact]
@@ -93,21 +136,48 @@ public sealed class DeployTests : IDisposable
         // For TLS, uncomment the lines that begin with #tls.
         Assert.Equal(
             Resources(Read("kubernetes.yaml").Replace("#tls ", "", StringComparison.Ordinal)),
-            Resources(Chart.RenderAll(("tlsSecretName", "graft-tls"))));
+            Resources(Chart.RenderAll(("tlsSecretName", "graft-tls")))
+        );
 
-        k8s.Models.V1Job job = KubernetesYaml.Deserialize<k8s.Models.V1Job>(Chart.Render("bootstrap.yaml", isInstall: true), strict: true);
+        k8s.Models.V1Job job = KubernetesYaml.Deserialize<k8s.Models.V1Job>(
+            Chart.Render("bootstrap.yaml", isInstall: true),
+            strict: true
+        );
         k8s.Models.V1Container founder = Assert.Single(job.Spec.Template.Spec.Containers);
         Assert.Equal(
-            ["graft", "bootstrap", "--cluster", "graft-0.graft:8080,graft-1.graft:8080,graft-2.graft:8080", "--secret-file", "/secret/secret", "--timeout", "24h"],
-            founder.Command);
+            [
+                "graft",
+                "bootstrap",
+                "--cluster",
+                "graft-0.graft:8080,graft-1.graft:8080,graft-2.graft:8080",
+                "--secret-file",
+                "/secret/secret",
+                "--timeout",
+                "24h",
+            ],
+            founder.Command
+        );
         Assert.Equal("", Chart.Render("bootstrap.yaml", isInstall: false).Trim());
 
         // Argo CD treats every sync as an install, and a Job is immutable.
         Assert.Equal("BeforeHookCreation", job.Metadata.Annotations["argocd.argoproj.io/hook-delete-policy"]);
         string secured = Chart.Render("bootstrap.yaml", isInstall: true, ("tlsSecretName", "graft-tls"));
-        Assert.Equal("GRAFT_CA", Assert.Single(
-            KubernetesYaml.Deserialize<k8s.Models.V1Job>(secured, strict: true).Spec.Template.Spec.Containers[0].Env).Name);
-        Assert.Contains("--cluster graft-0.graft:8080 \\\n", Chart.Render("nodes.yaml", isInstall: false, ("replicas", "1"), ("storageClass", "fast")), StringComparison.Ordinal);
+        Assert.Equal(
+            "GRAFT_CA",
+            Assert
+                .Single(
+                    KubernetesYaml
+                        .Deserialize<k8s.Models.V1Job>(secured, strict: true)
+                        .Spec.Template.Spec.Containers[0]
+                        .Env
+                )
+                .Name
+        );
+        Assert.Contains(
+            "--cluster graft-0.graft:8080 \\\n",
+            Chart.Render("nodes.yaml", isInstall: false, ("replicas", "1"), ("storageClass", "fast")),
+            StringComparison.Ordinal
+        );
         Assert.DoesNotContain("{{", Chart.Render("NOTES.txt", isInstall: true), StringComparison.Ordinal);
     }
 
@@ -119,11 +189,22 @@ public sealed class DeployTests : IDisposable
 
         // The Dockerfile must copy the file that ./package produces.
         string package = Word(image, "COPY ");
-        Assert.Contains($"$packages/{package.Replace("*", "${version}", StringComparison.Ordinal)}\"", File.ReadAllText(Path.Join(SourceTree.Root, "package")), StringComparison.Ordinal);
+        Assert.Contains(
+            $"$packages/{package.Replace("*", "${version}", StringComparison.Ordinal)}\"",
+            File.ReadAllText(Path.Join(SourceTree.Root, "package")),
+            StringComparison.Ordinal
+        );
 
         string directory = $"/var/lib/{Word(unit, "StateDirectory=")}";
-        Assert.Equal((Word(unit, "User="), directory, directory), (Word(image, "USER "), Word(image, "WORKDIR "), Word(image, "VOLUME ")));
-        Assert.Contains($"--home-dir {directory} --no-create-home --shell /usr/sbin/nologin {Word(image, "USER ")}\n", Read("postinst"), StringComparison.Ordinal);
+        Assert.Equal(
+            (Word(unit, "User="), directory, directory),
+            (Word(image, "USER "), Word(image, "WORKDIR "), Word(image, "VOLUME "))
+        );
+        Assert.Contains(
+            $"--home-dir {directory} --no-create-home --shell /usr/sbin/nologin {Word(image, "USER ")}\n",
+            Read("postinst"),
+            StringComparison.Ordinal
+        );
         Assert.Equal($"[\"{Path.GetFileName(Word(unit, "ExecStart="))}\"]", Word(image, "ENTRYPOINT "));
 
         string port = Word(image, "EXPOSE ");
@@ -141,21 +222,28 @@ public sealed class DeployTests : IDisposable
     private Task<string> VerifyAsync(string unit)
     {
         Prerequisite.RequireProgram("systemd-analyze");
-        return _session.RunAsync("bash", $"""
+        return _session.RunAsync(
+            "bash",
+            $"""
             cat > verified.service <<'END'
             {unit.Replace("/usr/bin/graft", "/bin/true", StringComparison.Ordinal)}
             END
             systemd-analyze verify --man=no ./verified.service 2>&1 | grep 'verified.service'
-            """, _bound.Token);
+            """,
+            _bound.Token
+        );
     }
 
     private static string Read(string file) => File.ReadAllText(Path.Join(SourceTree.Root, "deploy", file));
 
     private static IEnumerable<string> Resources(string manifests) =>
-        KubernetesYaml.LoadAllFromString(manifests, typeMap: null, strict: true)
+        KubernetesYaml
+            .LoadAllFromString(manifests, typeMap: null, strict: true)
             .Select(static each => KubernetesJson.Serialize(each));
 
     // Returns the text after a prefix at the start of a line, up to the next space.
     private static string Word(string text, string before) =>
-        Assert.Single(text.Split('\n'), line => line.StartsWith(before, StringComparison.Ordinal))[before.Length..].Split(' ')[0];
+        Assert
+            .Single(text.Split('\n'), line => line.StartsWith(before, StringComparison.Ordinal))[before.Length..]
+            .Split(' ')[0];
 }

@@ -26,12 +26,20 @@ public sealed class DiagnosisTests : IAsyncDisposable
             Assert.Equal(1, ill.RootElement.GetProperty("failures").GetInt32());
         }
 
-        Assert.Contains(_nodes.Addresses[2], (await _nodes.ExpectAsync(3, ["ping", .. peer])).Out, StringComparison.Ordinal);
+        Assert.Contains(
+            _nodes.Addresses[2],
+            (await _nodes.ExpectAsync(3, ["ping", .. peer])).Out,
+            StringComparison.Ordinal
+        );
         await _nodes[1].StopAsync(_nodes.Bound);
         await _nodes.ExpectAsync(0, "log", "verify", "n2");
         GraftCommand found = await _nodes.ExpectAsync(0, "log", "inspect", "n2", "--grep", "looked for");
         string index = found.Out.TrimEnd().Split('\n')[^1].Split(' ', StringSplitOptions.RemoveEmptyEntries)[0];
-        Assert.Contains("INSERT INTO t VALUES ('looked for')", (await _nodes.ExpectAsync(0, "log", "show", "n2", index)).Out, StringComparison.Ordinal);
+        Assert.Contains(
+            "INSERT INTO t VALUES ('looked for')",
+            (await _nodes.ExpectAsync(0, "log", "show", "n2", index)).Out,
+            StringComparison.Ordinal
+        );
 
         // A record followed by later records must have been durable, so a bad checksum there is corruption.
         string segment = Directory.GetFiles(_nodes.PathOf("n2/log"), "*.log").Order(StringComparer.Ordinal).First();
@@ -46,9 +54,18 @@ public sealed class DiagnosisTests : IAsyncDisposable
     public async Task Events_and_watching_end_with_130_when_they_are_interrupted()
     {
         await _nodes.StartAsync(1);
-        foreach ((string[] typed, string mark) in new (string[], string)[] { (["events"], "leads in term"), (["status", "--watch"], "HEALTHY") })
+        foreach (
+            (string[] typed, string mark) in new (string[], string)[]
+            {
+                (["events"], "leads in term"),
+                (["status", "--watch"], "HEALTHY"),
+            }
+        )
         {
-            await using ExampleProcess follower = ExampleProcess.Start(GraftCommand.Project, [.. typed, "-c", _nodes.Addresses[0]]);
+            await using ExampleProcess follower = ExampleProcess.Start(
+                GraftCommand.Project,
+                [.. typed, "-c", _nodes.Addresses[0]]
+            );
             await follower.ReadAsync(mark, _nodes.Bound);
             await follower.InterruptAsync(130, _nodes.Bound);
         }
@@ -67,6 +84,8 @@ public sealed class DiagnosisTests : IAsyncDisposable
         await _nodes[0].StopAsync(_nodes.Bound);
 
         // A busy machine may cause a slow fsync warning.
-        Assert.DoesNotContain(_nodes.Said.Split('\n'), static line => line.Contains(" warn ", StringComparison.Ordinal) && !line.Contains("flush", StringComparison.Ordinal));
+        Assert.DoesNotContain(_nodes.Said.Split('\n'), static line =>
+            line.Contains(" warn ", StringComparison.Ordinal) && !line.Contains("flush", StringComparison.Ordinal)
+        );
     }
 }

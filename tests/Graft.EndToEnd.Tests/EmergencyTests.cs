@@ -78,8 +78,11 @@ public sealed class EmergencyTests
 
         // Skip commands meant for an embedded node, and a tool that may not be installed.
         string[] elsewhere = ["HOST:PORT", "sqldiff"];
-        foreach (string line in (await ReadAsync(page))
-            .Where(line => !Array.Exists(elsewhere, word => line.Contains(word, StringComparison.Ordinal))))
+        foreach (
+            string line in (await ReadAsync(page)).Where(line =>
+                !Array.Exists(elsewhere, word => line.Contains(word, StringComparison.Ordinal))
+            )
+        )
         {
             string typed = line.Replace("4711", index, StringComparison.Ordinal);
             if (line.StartsWith("rm ", StringComparison.Ordinal))

@@ -46,10 +46,16 @@ internal sealed class ExampleProcess : IAsyncDisposable
     /// <param name="example">A folder under examples/, or the path of a program.</param>
     /// <param name="arguments">The command-line arguments.</param>
     /// <param name="environment">Environment variables in addition to those of the test.</param>
-    internal static ExampleProcess Start(string example, IEnumerable<string> arguments, params (string Name, string Value)[] environment)
+    internal static ExampleProcess Start(
+        string example,
+        IEnumerable<string> arguments,
+        params (string Name, string Value)[] environment
+    )
     {
-        string program = example == GraftCommand.Project ? GraftCommand.Program
-            : Path.IsPathRooted(example) ? example : PathOf(example);
+        string program =
+            example == GraftCommand.Project ? GraftCommand.Program
+            : Path.IsPathRooted(example) ? example
+            : PathOf(example);
         Assert.True(File.Exists(program), $"{example} has not been built: {program}");
         string[] command = program.EndsWith(".dll", StringComparison.Ordinal) ? ["dotnet", program] : [program];
         var start = new ProcessStartInfo(command[0], [.. command[1..], .. arguments.Select(WithPort)])
@@ -105,7 +111,8 @@ internal sealed class ExampleProcess : IAsyncDisposable
         string?[] found = new string?[marks.Length];
         while (Array.Exists(found, static each => each is null))
         {
-            string line = await ReadLineAsync(cancellation) ?? throw new InvalidOperationException($"{_name} has ended, and said: {Said}");
+            string line = await ReadLineAsync(cancellation)
+                ?? throw new InvalidOperationException($"{_name} has ended, and said: {Said}");
             for (int i = 0; i < marks.Length; i++)
             {
                 int at = line.IndexOf(marks[i], StringComparison.Ordinal);
@@ -157,9 +164,7 @@ internal sealed class ExampleProcess : IAsyncDisposable
     internal async Task<string> AssertEndedAsync(int code, CancellationToken cancellation)
     {
         // Drain the output, or the process could block on a full pipe.
-        while (await ReadLineAsync(cancellation) is not null)
-        {
-        }
+        while (await ReadLineAsync(cancellation) is not null) { }
 
         await _process.WaitForExitAsync(cancellation);
         Assert.True(_process.ExitCode == code, $"{_name} ended with status {_process.ExitCode}. {Said}");

@@ -17,20 +17,30 @@ public sealed class ExampleTests : IAsyncDisposable
     [Fact]
     public async Task The_readme_counters_share_a_total_and_survive_the_loss_of_one_node()
     {
-        string[][] lines = [.. MarkdownBlock.Of(Read("examples/Counter/README.md"))
-            .SelectMany(block => block.Text.Split('\n'))
-            .Where(line => line.StartsWith("dotnet run --project examples/Counter -- ", StringComparison.Ordinal))
-            .Select(line => line.Split(' ')[5..])];
+        string[][] lines =
+        [
+            .. MarkdownBlock
+                .Of(Read("examples/Counter/README.md"))
+                .SelectMany(block => block.Text.Split('\n'))
+                .Where(line => line.StartsWith("dotnet run --project examples/Counter -- ", StringComparison.Ordinal))
+                .Select(line => line.Split(' ')[5..]),
+        ];
         Assert.Equal(3, lines.Length);
 
         string listening = lines[0][Array.IndexOf(lines[0], "--Graft:Listen") + 1];
         string founder = "127.0.0.1:0";
         foreach (string[] line in lines)
         {
-            ExampleProcess counter = Start("Counter", line.Select((word, at) =>
-                word == listening ? founder
-                : word.StartsWith("data/", StringComparison.Ordinal) ? Path.Join(_root, word)
-                : at > 0 && line[at - 1] == "--Graft:Listen" ? "127.0.0.1:0" : word));
+            ExampleProcess counter = Start(
+                "Counter",
+                line.Select(
+                    (word, at) =>
+                        word == listening ? founder
+                        : word.StartsWith("data/", StringComparison.Ordinal) ? Path.Join(_root, word)
+                        : at > 0 && line[at - 1] == "--Graft:Listen" ? "127.0.0.1:0"
+                        : word
+                )
+            );
             string address = (await counter.ReadAsync("listens on ", Bound)).TrimEnd('.');
             founder = _examples.Count == 1 ? address : founder;
         }
@@ -64,7 +74,11 @@ public sealed class ExampleTests : IAsyncDisposable
         Assert.Equal("204", await AskAsync(b, HttpMethod.Put, "grey", isBlue));
         Assert.Equal("412", await AskAsync(c, HttpMethod.Put, "red", isBlue));
         Assert.Equal("412", await AskAsync(c, HttpMethod.Delete, null, isBlue));
-        Assert.StartsWith("400", await AskAsync(c, HttpMethod.Put, "red", ("If-Match", "\"first\"")), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "400",
+            await AskAsync(c, HttpMethod.Put, "red", ("If-Match", "\"first\"")),
+            StringComparison.Ordinal
+        );
         Assert.Equal("200 grey", await AskAsync(a, HttpMethod.Get));
 
         await a.Process.KillAsync();
@@ -78,12 +92,28 @@ public sealed class ExampleTests : IAsyncDisposable
         Assert.StartsWith("503", await AskAsync(b, HttpMethod.Get), StringComparison.Ordinal);
         Assert.Equal("404", (await b.AskAsync(HttpMethod.Get, "sky?stale=true", null, null, Bound)).Answer);
 
-        async Task<WebExample> StoreAsync(string name, params string[] join) => await ServeAsync(Start(
-            "KeyValue",
-            ["--urls", "http://127.0.0.1:0", "--Graft:DataDirectory", Path.Join(_root, name), "--Graft:DefaultTimeout", "00:00:05", .. join]));
+        async Task<WebExample> StoreAsync(string name, params string[] join) =>
+            await ServeAsync(
+                Start(
+                    "KeyValue",
+                    [
+                        "--urls",
+                        "http://127.0.0.1:0",
+                        "--Graft:DataDirectory",
+                        Path.Join(_root, name),
+                        "--Graft:DefaultTimeout",
+                        "00:00:05",
+                        .. join,
+                    ]
+                )
+            );
 
-        async Task<string> AskAsync(WebExample node, HttpMethod method, string? body = null, (string Name, string Value)? condition = null) =>
-            (await node.AskAsync(method, "sky", body, condition, Bound)).Answer;
+        async Task<string> AskAsync(
+            WebExample node,
+            HttpMethod method,
+            string? body = null,
+            (string Name, string Value)? condition = null
+        ) => (await node.AskAsync(method, "sky", body, condition, Bound)).Answer;
     }
 
     [Fact]
@@ -106,15 +136,26 @@ public sealed class ExampleTests : IAsyncDisposable
         // The node reads its identity from its data directory, even if the environment omits settings.
         await two.Process.StopAsync(Bound);
         two = await TrackerAsync("two", ("NODE_LISTEN_ADDR", two.Node));
-        Assert.Equal("202 [raft is small still]", (await two.AskAsync(HttpMethod.Get, "word/", null, null, Bound)).Answer);
+        Assert.Equal(
+            "202 [raft is small still]",
+            (await two.AskAsync(HttpMethod.Get, "word/", null, null, Bound)).Answer
+        );
 
-        async Task<WebExample> TrackerAsync(string name, params (string Name, string Value)[] more) => await ServeAsync(Start(
-            "WordTracker",
-            [],
-            [
-                ("NODE_ID", name), ("NODE_LISTEN_ADDR", "127.0.0.1:0"), ("RAFT_DATA_DIR", Path.Join(_root, name)), ("RAFT_TIMEOUT_MS", "500"),
-                ("ASPNETCORE_URLS", "http://127.0.0.1:0"), .. more,
-            ]));
+        async Task<WebExample> TrackerAsync(string name, params (string Name, string Value)[] more) =>
+            await ServeAsync(
+                Start(
+                    "WordTracker",
+                    [],
+                    [
+                        ("NODE_ID", name),
+                        ("NODE_LISTEN_ADDR", "127.0.0.1:0"),
+                        ("RAFT_DATA_DIR", Path.Join(_root, name)),
+                        ("RAFT_TIMEOUT_MS", "500"),
+                        ("ASPNETCORE_URLS", "http://127.0.0.1:0"),
+                        .. more,
+                    ]
+                )
+            );
     }
 
     [Fact]
@@ -128,18 +169,27 @@ public sealed class ExampleTests : IAsyncDisposable
         }
 
         // A node with three timestamps has the first one, which must be the same on all nodes.
-        string[] first = await Task.WhenAll(_examples.Select(async (stamper, at) =>
-        {
-            await GrowAsync(stamper, at + 1, 3);
-            return await stamper.ReadAsync("DEBUG Index 1: ", Bound);
-        }));
+        string[] first = await Task.WhenAll(
+            _examples.Select(
+                async (stamper, at) =>
+                {
+                    await GrowAsync(stamper, at + 1, 3);
+                    return await stamper.ReadAsync("DEBUG Index 1: ", Bound);
+                }
+            )
+        );
         Assert.Single(first.Distinct());
 
         // Grow the list beyond what the killed node can have known or had in flight.
         await founder.KillAsync();
         string said = await founder.AssertEndedAsync(137, Bound);
-        int known = int.Parse(said[(said.LastIndexOf(", size=", StringComparison.Ordinal) + 7)..].Split('\n')[0], CultureInfo.InvariantCulture);
-        int[] grown = await Task.WhenAll(_examples.Skip(1).Select((stamper, at) => GrowAsync(stamper, at + 2, known + 5)));
+        int known = int.Parse(
+            said[(said.LastIndexOf(", size=", StringComparison.Ordinal) + 7)..].Split('\n')[0],
+            CultureInfo.InvariantCulture
+        );
+        int[] grown = await Task.WhenAll(
+            _examples.Skip(1).Select((stamper, at) => GrowAsync(stamper, at + 2, known + 5))
+        );
 
         ExampleProcess back = Stamper(1, address);
         await ServingAsync(back);
@@ -147,11 +197,17 @@ public sealed class ExampleTests : IAsyncDisposable
         Assert.Equal(first[0], await back.ReadAsync("DEBUG Index 1: ", Bound));
         await back.StopAsync(Bound);
 
-        ExampleProcess Stamper(int node, string listen, string? join = null) => Start(
-            "Timestamps", [$"{node}", Path.Join(_root, $"{node}"), listen, .. join is null ? Array.Empty<string>() : [join]]);
+        ExampleProcess Stamper(int node, string listen, string? join = null) =>
+            Start(
+                "Timestamps",
+                [$"{node}", Path.Join(_root, $"{node}"), listen, .. join is null ? Array.Empty<string>() : [join]]
+            );
 
         async Task<string> ServingAsync(ExampleProcess stamper) =>
-            (await stamper.ReadAsync("INFO Serving on (", Bound)).TrimEnd(')').Replace("', ", ":", StringComparison.Ordinal).TrimStart('\'');
+            (await stamper.ReadAsync("INFO Serving on (", Bound))
+                .TrimEnd(')')
+                .Replace("', ", ":", StringComparison.Ordinal)
+                .TrimStart('\'');
 
         // Reads until the node has at least this many timestamps and is a leader or follower.
         async Task<int> GrowAsync(ExampleProcess stamper, int node, int least)
@@ -171,7 +227,12 @@ public sealed class ExampleTests : IAsyncDisposable
     [Fact]
     public async Task The_word_tracker_rejects_an_invalid_number()
     {
-        ExampleProcess tracker = Start("WordTracker", [], ("RAFT_DATA_DIR", Path.Join(_root, "none")), ("RAFT_TIMEOUT_MS", "soon"));
+        ExampleProcess tracker = Start(
+            "WordTracker",
+            [],
+            ("RAFT_DATA_DIR", Path.Join(_root, "none")),
+            ("RAFT_TIMEOUT_MS", "soon")
+        );
 
         Assert.Equal("RAFT_TIMEOUT_MS: 'soon' is no whole number.", await tracker.AssertEndedAsync(1, Bound));
     }
@@ -190,7 +251,11 @@ public sealed class ExampleTests : IAsyncDisposable
 
     private static string Read(string file) => File.ReadAllText(Path.Join(SourceTree.Root, file));
 
-    private ExampleProcess Start(string example, IEnumerable<string> arguments, params (string Name, string Value)[] environment)
+    private ExampleProcess Start(
+        string example,
+        IEnumerable<string> arguments,
+        params (string Name, string Value)[] environment
+    )
     {
         var started = ExampleProcess.Start(example, arguments, environment);
         _examples.Add(started);

@@ -53,13 +53,25 @@ public sealed class ExternalMachineTests : IAsyncDisposable
         await using (GraftNode node = await StartAsync(machine))
         {
             Assert.Equal("", await WriteAsync(node, "create table names (id integer primary key, name text)"));
-            Assert.Equal("", await WriteAsync(node, "insert into names (name) values ('ann'); insert into names (name) values ('bob')"));
+            Assert.Equal(
+                "",
+                await WriteAsync(
+                    node,
+                    "insert into names (name) values ('ann'); insert into names (name) values ('bob')"
+                )
+            );
             Assert.Equal("1: no such table: nowhere\n", await WriteAsync(node, "insert into nowhere values (1)"));
-            Assert.Equal("1: UNIQUE constraint failed: names.id\n", await WriteAsync(node, "insert into names values (1, 'eve')"));
+            Assert.Equal(
+                "1: UNIQUE constraint failed: names.id\n",
+                await WriteAsync(node, "insert into names values (1, 'eve')")
+            );
         }
 
         await using GraftNode again = await StartAsync(machine);
-        Assert.Equal("""[{"id": 1, "name": "ann"}, {"id": 2, "name": "bob"}]""" + "\n", await QueryAsync(again, "select * from names"));
+        Assert.Equal(
+            """[{"id": 1, "name": "ann"}, {"id": 2, "name": "bob"}]""" + "\n",
+            await QueryAsync(again, "select * from names")
+        );
         await QueryAsync(again, "delete from names");
         Assert.Equal("""[{"n": 2}]""" + "\n", await QueryAsync(again, "select count(*) as n from names"));
     }
@@ -74,7 +86,11 @@ public sealed class ExternalMachineTests : IAsyncDisposable
         {
             Assert.Equal("hello", await WriteAsync(node, "hello"));
             await Assert.ThrowsAnyAsync<GraftException>(() => WriteAsync(node, "die"));
-            Assert.Contains("python3 has ended, and its state with it. Its standard error ends with: I was told to", node.Group().Halted!.Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "python3 has ended, and its state with it. Its standard error ends with: I was told to",
+                node.Group().Halted!.Message,
+                StringComparison.Ordinal
+            );
             index = node.Group().Halted!.Index.Value;
         }
 
@@ -90,16 +106,32 @@ public sealed class ExternalMachineTests : IAsyncDisposable
     public async Task A_failed_start_a_hang_or_excess_output_halts_with_a_reason()
     {
         Prerequisite.RequireProgram("python3");
-        Assert.Contains("nothing-here couldn't be started", await WhyNotAsync(() => ExternalStateMachine.LongLived(Path.Join(_root, "nothing-here"))), StringComparison.Ordinal);
+        Assert.Contains(
+            "nothing-here couldn't be started",
+            await WhyNotAsync(() => ExternalStateMachine.LongLived(Path.Join(_root, "nothing-here"))),
+            StringComparison.Ordinal
+        );
 
         ExternalOptions hanging = Script("import time\ntime.sleep(60)");
         hanging.Timeout = TimeSpan.FromMilliseconds(300);
-        Assert.Contains("didn't answer in 0.3 s", await WhyNotAsync(() => ExternalStateMachine.LongLived("python3", hanging)), StringComparison.Ordinal);
-        Assert.Contains("took longer than 0.3 s and was killed", await WhyNotAsync(() => ExternalStateMachine.Once("python3", hanging)), StringComparison.Ordinal);
+        Assert.Contains(
+            "didn't answer in 0.3 s",
+            await WhyNotAsync(() => ExternalStateMachine.LongLived("python3", hanging)),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "took longer than 0.3 s and was killed",
+            await WhyNotAsync(() => ExternalStateMachine.Once("python3", hanging)),
+            StringComparison.Ordinal
+        );
 
         ExternalOptions talking = Script("print('x' * 100000)");
         talking.OutputBytesMax = 1000;
-        Assert.Contains("wrote more than 1000 bytes", await WhyNotAsync(() => ExternalStateMachine.Once("python3", talking)), StringComparison.Ordinal);
+        Assert.Contains(
+            "wrote more than 1000 bytes",
+            await WhyNotAsync(() => ExternalStateMachine.Once("python3", talking)),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -131,10 +163,19 @@ public sealed class ExternalMachineTests : IAsyncDisposable
         Directory.Delete(_root, recursive: true);
     }
 
-    private Task<GraftNode> StartAsync(Func<IStateMachine> machine) => GraftNode.StartAsync(
-        new NodeOptions { DataDirectory = Path.Join(_root, "data"), Found = true, SegmentBytes = 1 << 20, LogCacheBytes = 1 << 20, CommandBytesMax = 1 << 16 },
-        machine,
-        TestContext.Current.CancellationToken);
+    private Task<GraftNode> StartAsync(Func<IStateMachine> machine) =>
+        GraftNode.StartAsync(
+            new NodeOptions
+            {
+                DataDirectory = Path.Join(_root, "data"),
+                Found = true,
+                SegmentBytes = 1 << 20,
+                LogCacheBytes = 1 << 20,
+                CommandBytesMax = 1 << 16,
+            },
+            machine,
+            TestContext.Current.CancellationToken
+        );
 
     // A bootstrapping node applies its first entry during startup, so the start fails with the reason.
     private async Task<string> WhyNotAsync(Func<IStateMachine> machine)
@@ -152,13 +193,24 @@ public sealed class ExternalMachineTests : IAsyncDisposable
     }
 
     private static async Task<string> WriteAsync(GraftNode node, string command) =>
-        Text((await node.Group().WriteAsync(Encoding.UTF8.GetBytes(command), default, TestContext.Current.CancellationToken)).Answer);
+        Text(
+            (
+                await node.Group()
+                    .WriteAsync(Encoding.UTF8.GetBytes(command), default, TestContext.Current.CancellationToken)
+            ).Answer
+        );
 
     private static async Task<string> QueryAsync(GraftNode node, string query) =>
-        Text((await node.Group().QueryAsync(
-            Encoding.UTF8.GetBytes(query),
-            timeout: HangLimit.Duration,
-            cancellation: TestContext.Current.CancellationToken)).Answer);
+        Text(
+            (
+                await node.Group()
+                    .QueryAsync(
+                        Encoding.UTF8.GetBytes(query),
+                        timeout: HangLimit.Duration,
+                        cancellation: TestContext.Current.CancellationToken
+                    )
+            ).Answer
+        );
 
     private static string Text(ReadOnlyMemory<byte> answer)
     {

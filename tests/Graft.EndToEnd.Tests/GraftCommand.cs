@@ -17,7 +17,12 @@ internal sealed record GraftCommand(int Code, string Out, string Error)
     /// <param name="typed">The arguments of <c>graft</c>.</param>
     /// <param name="cancellation">Canceled when the test times out.</param>
     /// <param name="directory">The working directory. Defaults to that of the test.</param>
-    internal static async Task<GraftCommand> RunAsync(string input, string[] typed, CancellationToken cancellation, string? directory = null)
+    internal static async Task<GraftCommand> RunAsync(
+        string input,
+        string[] typed,
+        CancellationToken cancellation,
+        string? directory = null
+    )
     {
         var start = new ProcessStartInfo("dotnet", [Program, .. typed])
         {
@@ -41,7 +46,11 @@ internal sealed record GraftCommand(int Code, string Out, string Error)
             await process.WaitForExitAsync(cancellation);
 
             // Unwrap long error lines, which continue on indented lines.
-            return new GraftCommand(process.ExitCode, await output, (await error).Replace("\n    ", " ", StringComparison.Ordinal));
+            return new GraftCommand(
+                process.ExitCode,
+                await output,
+                (await error).Replace("\n    ", " ", StringComparison.Ordinal)
+            );
         }
         finally
         {

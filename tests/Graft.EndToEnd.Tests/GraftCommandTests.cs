@@ -44,16 +44,24 @@ public sealed class GraftCommandTests : IAsyncDisposable
             WITH n AS (SELECT x FROM t) SELECT count(*) AS n, sum(x) AS s FROM n;
             .tables
             SELECT max(x) AS m FROM t
-            """);
+            """
+        );
         Assert.Equal("n,s\r\n4,26\r\ntype,name\r\ntable,t\r\nm\r\n12\r\n", run.Out);
 
-        GraftCommand stopped = await ExpectAsync(7, ["sql", "-c", peer], "SELECT 1 AS a;\nSELECT nope;\nSELECT 2 AS b;\n");
+        GraftCommand stopped = await ExpectAsync(
+            7,
+            ["sql", "-c", peer],
+            "SELECT 1 AS a;\nSELECT nope;\nSELECT 2 AS b;\n"
+        );
         Assert.Equal("A\n1\n", stopped.Out);
         Assert.Contains("no such column: nope", stopped.Error, StringComparison.Ordinal);
 
         GraftCommand on = await ExpectAsync(7, ["sql", "-c", peer], ".bail off\nSELECT nope;\nSELECT 2 AS b;\n");
         Assert.Equal("B\n2\n", on.Out);
-        Assert.Equal("[{\"x\":1}]\n", (await ExpectAsync(0, "sql", "--mode", "json", "SELECT x FROM t WHERE x = 1", "-c", peer)).Out);
+        Assert.Equal(
+            "[{\"x\":1}]\n",
+            (await ExpectAsync(0, "sql", "--mode", "json", "SELECT x FROM t WHERE x = 1", "-c", peer)).Out
+        );
     }
 
     [Fact]
@@ -73,13 +81,21 @@ public sealed class GraftCommandTests : IAsyncDisposable
     [Fact]
     public async Task Another_users_data_directory_is_rejected_without_a_stack_trace()
     {
-        Assert.SkipUnless(Environment.IsPrivilegedProcess && File.Exists("/usr/bin/setpriv"), "Only root can start a node as another user.");
+        Assert.SkipUnless(
+            Environment.IsPrivilegedProcess && File.Exists("/usr/bin/setpriv"),
+            "Only root can start a node as another user."
+        );
         string data = Path.Join(_root, "foreign");
-        string start = $"setpriv --reuid=65534 --regid=65534 --clear-groups env HOME=/nonexistent GRAFT_CONFIG=none dotnet '{GraftCommand.Program}' start 127.0.0.1:0 --data '{data}'";
+        string start =
+            $"setpriv --reuid=65534 --regid=65534 --clear-groups env HOME=/nonexistent GRAFT_CONFIG=none dotnet '{GraftCommand.Program}' start 127.0.0.1:0 --data '{data}'";
 
         using var session = new PageSession();
 
-        string said = await session.RunAsync("bash", $"cd /; chmod 755 '{_root}'; mkdir -m 700 '{data}'; : >'{data}/identity'; {start} 2>&1; echo code $?; chmod 755 '{data}'; chmod 600 '{data}/identity'; {start} 2>&1; echo code $?", Bound);
+        string said = await session.RunAsync(
+            "bash",
+            $"cd /; chmod 755 '{_root}'; mkdir -m 700 '{data}'; : >'{data}/identity'; {start} 2>&1; echo code $?; chmod 755 '{data}'; chmod 600 '{data}/identity'; {start} 2>&1; echo code $?",
+            Bound
+        );
 
         Assert.Equal(2, said.Split("a node has to run as the user who owns its data").Length - 1);
         Assert.Equal(2, said.Split("code 6\n").Length - 1);
@@ -103,7 +119,9 @@ public sealed class GraftCommandTests : IAsyncDisposable
         {
             string[] how = i == 1 ? ["--bootstrap"] : ["-c", _addresses[0]];
             ExampleProcess node = ExampleProcess.Start(
-                GraftCommand.Project, ["start", "127.0.0.1:0", "--data", Path.Join(_root, $"n{i}"), "--tied", "--json", .. how]);
+                GraftCommand.Project,
+                ["start", "127.0.0.1:0", "--data", Path.Join(_root, $"n{i}"), "--tied", "--json", .. how]
+            );
             _nodes.Add(node);
             _addresses.Add((await node.ReadAsync("\"address\":\"", Bound)).Split('"')[0]);
         }
@@ -116,7 +134,8 @@ public sealed class GraftCommandTests : IAsyncDisposable
         GraftCommand ended = await GraftCommand.RunAsync(input, typed, Bound);
         Assert.True(
             ended.Code == code,
-            $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n{string.Join('\n', _nodes.Select(node => node.Said))}");
+            $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n{string.Join('\n', _nodes.Select(node => node.Said))}"
+        );
         return ended;
     }
 }

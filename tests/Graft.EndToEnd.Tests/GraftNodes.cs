@@ -77,7 +77,9 @@ internal sealed class GraftNodes : IAsyncDisposable
             {
                 try
                 {
-                    using JsonDocument leader = JsonDocument.Parse(await http.GetStringAsync(new Uri($"http://{address}/leader"), Bound));
+                    using JsonDocument leader = JsonDocument.Parse(
+                        await http.GetStringAsync(new Uri($"http://{address}/leader"), Bound)
+                    );
                     return Addresses.IndexOf(leader.RootElement.GetProperty("addr").GetString()!);
                 }
                 catch (HttpRequestException)
@@ -93,7 +95,10 @@ internal sealed class GraftNodes : IAsyncDisposable
     internal async Task<GraftCommand> ExpectAsync(int code, params string[] typed)
     {
         GraftCommand ended = await GraftCommand.RunAsync("", typed, Bound, Root);
-        Assert.True(ended.Code == code, $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n{Said}");
+        Assert.True(
+            ended.Code == code,
+            $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n{Said}"
+        );
         return ended;
     }
 
@@ -107,15 +112,18 @@ internal sealed class GraftNodes : IAsyncDisposable
         do
         {
             ended = await GraftCommand.RunAsync("", typed, Bound, Root);
-        }
-        while (ended.Code != code);
+        } while (ended.Code != code);
 
         return ended;
     }
 
     private ExampleProcess Run(string address, string data, params string[] more) =>
         ExampleProcess.Start(
-            Program, ["start", address, "--data", PathOf(data), "--tied", "--json", .. more], Environment);
+            Program,
+            ["start", address, "--data", PathOf(data), "--tied", "--json", .. more],
+            Environment
+        );
 
-    private async Task<string> ReadAddressAsync(ExampleProcess node) => (await node.ReadAsync("\"address\":\"", Bound)).Split('"')[0];
+    private async Task<string> ReadAddressAsync(ExampleProcess node) =>
+        (await node.ReadAsync("\"address\":\"", Bound)).Split('"')[0];
 }

@@ -33,7 +33,9 @@ public sealed class GrpcSpeedTests(ITestOutputHelper output)
 
             // The first round is a JIT warm-up.
             string line = string.Create(
-                CultureInfo.InvariantCulture, $"{byGrpc:0} writes/s by gRPC, {natively:0} by the native client");
+                CultureInfo.InvariantCulture,
+                $"{byGrpc:0} writes/s by gRPC, {natively:0} by the native client"
+            );
             output.WriteLine(round == 0 ? $"{line} (not counted)" : line);
             Assert.True(byGrpc > 0 && natively > 0);
         }
@@ -43,14 +45,18 @@ public sealed class GrpcSpeedTests(ITestOutputHelper output)
     {
         long writes = 0;
         long began = Stopwatch.GetTimestamp();
-        await Task.WhenAll(Enumerable.Range(0, Callers).Select(async _ =>
-        {
-            while (Stopwatch.GetElapsedTime(began) < TimeSpan.FromSeconds(4))
-            {
-                await write();
-                Interlocked.Increment(ref writes);
-            }
-        }));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, Callers)
+                .Select(async _ =>
+                {
+                    while (Stopwatch.GetElapsedTime(began) < TimeSpan.FromSeconds(4))
+                    {
+                        await write();
+                        Interlocked.Increment(ref writes);
+                    }
+                })
+        );
         return writes / Stopwatch.GetElapsedTime(began).TotalSeconds;
     }
 }

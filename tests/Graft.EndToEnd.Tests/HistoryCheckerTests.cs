@@ -10,14 +10,7 @@ public sealed class HistoryCheckerTests
     [Fact]
     public void Reads_see_either_value_during_a_write_and_the_new_one_after_it()
     {
-        Operation[] history =
-        [
-            Write(1, 0, 10),
-            Write(2, 20, 50),
-            Read(1, 25, 30),
-            Read(2, 35, 40),
-            Read(2, 60, 70),
-        ];
+        Operation[] history = [Write(1, 0, 10), Write(2, 20, 50), Read(1, 25, 30), Read(2, 35, 40), Read(2, 60, 70)];
 
         Assert.Empty(HistoryChecker.Check(history));
     }
@@ -55,8 +48,11 @@ public sealed class HistoryCheckerTests
 
         Assert.Empty(HistoryChecker.Check(late));
         Assert.Empty(HistoryChecker.Check(never));
-        Assert.NotEmpty(HistoryChecker.Check([.. late.Select(each =>
-            each == unknown ? each with { Outcome = Operation.Failed } : each)]));
+        Assert.NotEmpty(
+            HistoryChecker.Check([
+                .. late.Select(each => each == unknown ? each with { Outcome = Operation.Failed } : each),
+            ])
+        );
     }
 
     [Fact]
@@ -142,13 +138,27 @@ public sealed class HistoryCheckerTests
     private static Operation Append(long value, long begin, long end) => New("append", value, begin, end);
 
     private static Operation Read(long? value, long begin, long end) =>
-        New("read", null, begin, end) with { Result = value is { } found ? [found] : [] };
+        New("read", null, begin, end) with
+        {
+            Result = value is { } found ? [found] : [],
+        };
 
     private static Operation Items(long[] found, long begin, long end) =>
-        New("items", null, begin, end) with { Result = found };
+        New("items", null, begin, end) with
+        {
+            Result = found,
+        };
 
     private static Operation Elements(long[] found) => New("elements", null, 20, 30) with { Result = found };
 
     private static Operation New(string kind, long? value, long begin, long end) =>
-        new() { Client = "one", Kind = kind, Key = "key", Value = value, Begin = begin, End = end };
+        new()
+        {
+            Client = "one",
+            Kind = kind,
+            Key = "key",
+            Value = value,
+            Begin = begin,
+            End = end,
+        };
 }

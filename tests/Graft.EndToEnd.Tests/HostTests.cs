@@ -13,9 +13,19 @@ public sealed class HostTests : IAsyncDisposable
     private ExampleProcess? _process;
 
     [Theory]
-    [InlineData("Counter", "--Graft:Listen", "127.0.0.1:0", "DataDirectory: the directory for log and snapshots is required.")]
+    [InlineData(
+        "Counter",
+        "--Graft:Listen",
+        "127.0.0.1:0",
+        "DataDirectory: the directory for log and snapshots is required."
+    )]
     [InlineData("Counter", "--Graft:DataDirektory", "data", "Did you mean DataDirectory?")]
-    [InlineData("KeyValue", "--Graft:Listen", "127.0.0.1:0", "DataDirectory: the directory for log and snapshots is required.")]
+    [InlineData(
+        "KeyValue",
+        "--Graft:Listen",
+        "127.0.0.1:0",
+        "DataDirectory: the directory for log and snapshots is required."
+    )]
     public async Task Invalid_options_exit_with_1(string example, string option, string value, string sentence)
     {
         string said = await EndsAsync(example, 1, option, value, "--urls", "http://127.0.0.1:0");
@@ -23,7 +33,11 @@ public sealed class HostTests : IAsyncDisposable
         Assert.Contains($"The node can't start. ", said, StringComparison.Ordinal);
         Assert.Contains(sentence, said, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", said, StringComparison.Ordinal);
-        Assert.InRange(said.IndexOf("Application started", StringComparison.Ordinal), 0, said.IndexOf("Application is shutting down", StringComparison.Ordinal));
+        Assert.InRange(
+            said.IndexOf("Application started", StringComparison.Ordinal),
+            0,
+            said.IndexOf("Application is shutting down", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -32,9 +46,20 @@ public sealed class HostTests : IAsyncDisposable
         using var holder = new TcpListener(IPAddress.Loopback, 0);
         holder.Start();
 
-        string said = await EndsAsync("Counter", 1, "--Graft:DataDirectory", _root, "--Graft:Listen", $"{holder.LocalEndpoint}");
+        string said = await EndsAsync(
+            "Counter",
+            1,
+            "--Graft:DataDirectory",
+            _root,
+            "--Graft:Listen",
+            $"{holder.LocalEndpoint}"
+        );
 
-        Assert.Contains($"The node can't start. Can't listen on {holder.LocalEndpoint}", said, StringComparison.Ordinal);
+        Assert.Contains(
+            $"The node can't start. Can't listen on {holder.LocalEndpoint}",
+            said,
+            StringComparison.Ordinal
+        );
         Assert.DoesNotContain("   at ", said, StringComparison.Ordinal);
     }
 
@@ -48,8 +73,22 @@ public sealed class HostTests : IAsyncDisposable
         silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         string nobody = $"{silent.LocalEndPoint}";
         _process = ExampleProcess.Start(
-            example, ["--urls", "http://127.0.0.1:0", "--Graft:DataDirectory", _root, "--Graft:Listen", "127.0.0.1:0", "--Graft:Join:0", nobody]);
-        await _process.ReadAllAsync(["Nobody of the cluster to join has answered yet", "Application started"], _bound.Token);
+            example,
+            [
+                "--urls",
+                "http://127.0.0.1:0",
+                "--Graft:DataDirectory",
+                _root,
+                "--Graft:Listen",
+                "127.0.0.1:0",
+                "--Graft:Join:0",
+                nobody,
+            ]
+        );
+        await _process.ReadAllAsync(
+            ["Nobody of the cluster to join has answered yet", "Application started"],
+            _bound.Token
+        );
 
         await _process.StopAsync(_bound.Token);
 

@@ -71,8 +71,12 @@ internal sealed class HttpWriter(int id, Uri[] servers, bool hasKeys, SeededRand
             .. _wrong,
             .. from row in rows where row.Count() > 1 select $"number {row.Key} is there {row.Count()} times",
             .. from each in _done where !rows.Contains(each.Key) select $"number {each.Key} was done, and is lost",
-            .. from each in _done where each.Value != 0 && rows[each.Key].Any(row => row != each.Value) select $"number {each.Key} has another id than the {each.Value} that was answered",
-            .. from number in _never where rows.Contains(number) select $"number {number} was never to happen, and is there",
+            .. from each in _done
+            where each.Value != 0 && rows[each.Key].Any(row => row != each.Value)
+            select $"number {each.Key} has another id than the {each.Value} that was answered",
+            .. from number in _never
+            where rows.Contains(number)
+            select $"number {number} was never to happen, and is there",
         ];
         return found.Select(each => $"client {id}: {each}");
     }
@@ -84,8 +88,15 @@ internal sealed class HttpWriter(int id, Uri[] servers, bool hasKeys, SeededRand
         int tries = session is null ? 1 : random.Next(1, TriesMax);
         for (int i = 0; i < tries; i++)
         {
-            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(AnyServer(), $"/db/execute?timeout={random.Next(1, longest)}ms"));
-            request.Content = new StringContent($"[\"INSERT INTO writes(client, number) VALUES ({id}, {number})\"]", Encoding.UTF8, "application/json");
+            using var request = new HttpRequestMessage(
+                HttpMethod.Post,
+                new Uri(AnyServer(), $"/db/execute?timeout={random.Next(1, longest)}ms")
+            );
+            request.Content = new StringContent(
+                $"[\"INSERT INTO writes(client, number) VALUES ({id}, {number})\"]",
+                Encoding.UTF8,
+                "application/json"
+            );
             if (session is not null)
             {
                 request.Headers.Add("Idempotency-Key", $"{session}/{number}");
@@ -130,7 +141,10 @@ internal sealed class HttpWriter(int id, Uri[] servers, bool hasKeys, SeededRand
         string? last = null;
         for (int i = 0; i < TriesMax; i++)
         {
-            using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(AnyServer(), $"/api/v1/outcome?{write}"));
+            using var request = new HttpRequestMessage(
+                HttpMethod.Get,
+                new Uri(AnyServer(), $"/api/v1/outcome?{write}")
+            );
             (int status, _, _, last) = await AskAsync(request, cancellation);
             switch (status == 200 ? JsonDocument.Parse(last).RootElement.GetProperty("outcome").GetString() : null)
             {
@@ -165,18 +179,32 @@ internal sealed class HttpWriter(int id, Uri[] servers, bool hasKeys, SeededRand
     }
 
     // Status 0 means no response. If the connection could not be opened, the node never received the request.
-    private async Task<(int Status, string Outcome, string Write, string Body)> AskAsync(HttpRequestMessage request, CancellationToken cancellation)
+    private async Task<(int Status, string Outcome, string Write, string Body)> AskAsync(
+        HttpRequestMessage request,
+        CancellationToken cancellation
+    )
     {
         try
         {
             using HttpResponseMessage answer = await _http.SendAsync(request, cancellation);
-            return ((int)answer.StatusCode, Header("X-Graft-Outcome"), Header("X-Graft-Write"), await answer.Content.ReadAsStringAsync(cancellation));
+            return (
+                (int)answer.StatusCode,
+                Header("X-Graft-Outcome"),
+                Header("X-Graft-Write"),
+                await answer.Content.ReadAsStringAsync(cancellation)
+            );
 
-            string Header(string name) => answer.Headers.TryGetValues(name, out IEnumerable<string>? values) ? values.Single() : "";
+            string Header(string name) =>
+                answer.Headers.TryGetValues(name, out IEnumerable<string>? values) ? values.Single() : "";
         }
         catch (HttpRequestException gone)
         {
-            return (0, gone.HttpRequestError == HttpRequestError.ConnectionError ? "rejected" : "unknown", "", gone.Message);
+            return (
+                0,
+                gone.HttpRequestError == HttpRequestError.ConnectionError ? "rejected" : "unknown",
+                "",
+                gone.Message
+            );
         }
     }
 

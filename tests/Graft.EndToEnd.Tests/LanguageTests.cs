@@ -19,7 +19,10 @@ public sealed class LanguageTests
     {
         Prerequisite.RequireProgram(tool);
         using CancellationTokenSource bound = HangLimit.Start();
-        using var session = new PageSession { Environment = { ["MSBUILDDISABLENODEREUSE"] = "1", ["UseSharedCompilation"] = "false" } };
+        using var session = new PageSession
+        {
+            Environment = { ["MSBUILDDISABLENODEREUSE"] = "1", ["UseSharedCompilation"] = "false" },
+        };
 
         await AssertAsync(session, block => block.Language == language, bound.Token);
     }
@@ -36,21 +39,29 @@ public sealed class LanguageTests
         await new NpmProject(session.Root).InstallAsync("LibsqlJs", bound.Token);
 
         await AssertAsync(
-            session, static block => block.Text.Contains($"from \"{Package}\"", StringComparison.Ordinal), bound.Token);
+            session,
+            static block => block.Text.Contains($"from \"{Package}\"", StringComparison.Ordinal),
+            bound.Token
+        );
     }
 
     private static Task<string> ReadPageAsync(CancellationToken cancellation) =>
         File.ReadAllTextAsync(Path.Join(SourceTree.Root, Page), cancellation);
 
     private static async Task AssertAsync(
-        PageSession session, Predicate<MarkdownBlock> isProgram, CancellationToken cancellation)
+        PageSession session,
+        Predicate<MarkdownBlock> isProgram,
+        CancellationToken cancellation
+    )
     {
         MarkdownBlock[] blocks = [.. MarkdownBlock.Of(await ReadPageAsync(cancellation))];
         int at = Array.FindIndex(blocks, isProgram);
 
         // The commands before the first program are the setup for all programs.
-        Array.ForEach([.. blocks.TakeWhile(static block => block.Language == "console").SelectMany(
-            PageCommand.Of)], session.Type);
+        Array.ForEach(
+            [.. blocks.TakeWhile(static block => block.Language == "console").SelectMany(PageCommand.Of)],
+            session.Type
+        );
         PageCommand run = Assert.Single(PageCommand.Of(blocks[at + 1]));
         session.Write(run.Text.Split(' ')[^1], blocks[at].Text);
         session.Type(run);

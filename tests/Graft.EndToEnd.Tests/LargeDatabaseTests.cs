@@ -75,11 +75,19 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
         Tell("backed up");
         string before = await AskAsync(2);
         Tell("asked");
-        await PostAsync(0, "/db/execute?timeout=60s", """["DROP TABLE docs_text","DELETE FROM docs WHERE id % 2","UPDATE totals SET count=0"]""");
+        await PostAsync(
+            0,
+            "/db/execute?timeout=60s",
+            """["DROP TABLE docs_text","DELETE FROM docs WHERE id % 2","UPDATE totals SET count=0"]"""
+        );
         Tell("ruined");
         await using (FileStream file = File.OpenRead(copy))
         {
-            using HttpResponseMessage loaded = await _http.PostAsync(UrlOf(2, "/db/load?timeout=600s"), new StreamContent(file), _nodes.Bound);
+            using HttpResponseMessage loaded = await _http.PostAsync(
+                UrlOf(2, "/db/load?timeout=600s"),
+                new StreamContent(file),
+                _nodes.Bound
+            );
             Assert.Equal("""{"results":[]}""", await loaded.Content.ReadAsStringAsync(_nodes.Bound));
         }
 
@@ -135,7 +143,10 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
         Tell("three snapshots");
         await _nodes.StartAsync("127.0.0.1:0", "n4", "-c", _nodes.Addresses[1]);
         Tell("fourth node there");
-        Assert.True(!isLarge || await SnapshotOfAsync(3) > 0, "The fourth node came without a snapshot, so nothing was shown of one.");
+        Assert.True(
+            !isLarge || await SnapshotOfAsync(3) > 0,
+            "The fourth node came without a snapshot, so nothing was shown of one."
+        );
         await _nodes[1].KillAsync();
         await _nodes.RestartAsync(1);
         Tell("another killed, and back");
@@ -145,9 +156,16 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
     {
         var random = new SeededRandom(Settings.ChaosSeed);
         Uri[] servers = [.. _nodes.Addresses.Select(static address => new Uri($"http://{address}"))];
-        HttpWriter[] clients = [.. Enumerable.Range(0, Writers).Select(id => new HttpWriter(id, servers, hasKeys: true, random.Fork(), longest: 20_000))];
+        HttpWriter[] clients =
+        [
+            .. Enumerable
+                .Range(0, Writers)
+                .Select(id => new HttpWriter(id, servers, hasKeys: true, random.Fork(), longest: 20_000)),
+        ];
         using var stop = new CancellationTokenSource();
-        Task writing = Task.WhenAll(clients.Select(client => Task.Run(() => client.RunAsync(stop.Token, _nodes.Bound), _nodes.Bound)));
+        Task writing = Task.WhenAll(
+            clients.Select(client => Task.Run(() => client.RunAsync(stop.Token, _nodes.Bound), _nodes.Bound))
+        );
         try
         {
             await change();
@@ -159,11 +177,18 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
         }
 
         await writing;
-        Tell($"{clients.Sum(static each => each.Done)} writes, the slowest in {clients.Max(static each => each.Slowest).TotalSeconds:0.0} s");
+        Tell(
+            $"{clients.Sum(static each => each.Done)} writes, the slowest in {clients.Max(static each => each.Slowest).TotalSeconds:0.0} s"
+        );
         foreach ((int id, HttpWriter client) in clients.Index())
         {
             using JsonDocument rows = await QueryAsync(0, $"SELECT number, id FROM writes WHERE client={id}");
-            string[] findings = [.. client.Compare(Values(rows).ToLookup(static row => row[0].GetInt64(), static row => row[1].GetInt64()))];
+            string[] findings =
+            [
+                .. client.Compare(
+                    Values(rows).ToLookup(static row => row[0].GetInt64(), static row => row[1].GetInt64())
+                ),
+            ];
             Assert.True(findings.Length == 0 && client.Done > 0, string.Join('\n', findings));
             client.Dispose();
         }
@@ -174,8 +199,15 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
         string body = JsonSerializer.Serialize(new[] { Fill });
         while (true)
         {
-            await Task.WhenAll(Enumerable.Range(0, 8).Select(each => PostAsync(each % 3, "/db/execute?step_budget=100000000&timeout=60s", body)));
-            long size = long.Parse(await ReadAsync(0, "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"), CultureInfo.InvariantCulture);
+            await Task.WhenAll(
+                Enumerable
+                    .Range(0, 8)
+                    .Select(each => PostAsync(each % 3, "/db/execute?step_budget=100000000&timeout=60s", body))
+            );
+            long size = long.Parse(
+                await ReadAsync(0, "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"),
+                CultureInfo.InvariantCulture
+            );
             if (size >= (long)Settings.DatabaseSize << 20)
             {
                 return size;
@@ -184,11 +216,22 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
     }
 
     // Queries both indexes, the full-text index and the table that the trigger maintains.
-    private async Task<string> AskAsync(int node) => string.Join('\n', await Task.WhenAll(
-        ReadAsync(node, "SELECT count(*) || ' ' || sum(id) FROM docs WHERE kind='kind3'"),
-        ReadAsync(node, "SELECT count(*) || ' ' || sum(json_extract(data, '$.tags[1]')) FROM docs WHERE json_extract(data, '$.price') BETWEEN 100 AND 900"),
-        ReadAsync(node, "SELECT count(*) || ' ' || sum(rowid) FROM docs_text WHERE docs_text MATCH 'word7 OR word500'"),
-        ReadAsync(node, "SELECT group_concat(kind || count) FROM totals")));
+    private async Task<string> AskAsync(int node) =>
+        string.Join(
+            '\n',
+            await Task.WhenAll(
+                ReadAsync(node, "SELECT count(*) || ' ' || sum(id) FROM docs WHERE kind='kind3'"),
+                ReadAsync(
+                    node,
+                    "SELECT count(*) || ' ' || sum(json_extract(data, '$.tags[1]')) FROM docs WHERE json_extract(data, '$.price') BETWEEN 100 AND 900"
+                ),
+                ReadAsync(
+                    node,
+                    "SELECT count(*) || ' ' || sum(rowid) FROM docs_text WHERE docs_text MATCH 'word7 OR word500'"
+                ),
+                ReadAsync(node, "SELECT group_concat(kind || count) FROM totals")
+            )
+        );
 
     private async Task<string> DigestAsync(int node)
     {
@@ -196,12 +239,16 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
         return Convert.ToHexString(await SHA256.HashDataAsync(dump, _nodes.Bound));
     }
 
-    private async Task<long> IndexOfAsync(int node) => (await StoreOfAsync(node)).GetProperty("db_applied_index").GetInt64();
+    private async Task<long> IndexOfAsync(int node) =>
+        (await StoreOfAsync(node)).GetProperty("db_applied_index").GetInt64();
 
-    private async Task<long> SnapshotOfAsync(int node) => (await StoreOfAsync(node)).GetProperty("raft").GetProperty("snapshot_size").GetInt64();
+    private async Task<long> SnapshotOfAsync(int node) =>
+        (await StoreOfAsync(node)).GetProperty("raft").GetProperty("snapshot_size").GetInt64();
 
     private async Task<JsonElement> StoreOfAsync(int node) =>
-        JsonDocument.Parse(await _http.GetStringAsync(UrlOf(node, "/status"), _nodes.Bound)).RootElement.GetProperty("store");
+        JsonDocument
+            .Parse(await _http.GetStringAsync(UrlOf(node, "/status"), _nodes.Bound))
+            .RootElement.GetProperty("store");
 
     private async Task<string> ReadAsync(int node, string sql)
     {
@@ -210,17 +257,30 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
     }
 
     private async Task<JsonDocument> QueryAsync(int node, string sql) =>
-        JsonDocument.Parse(await _http.GetStringAsync(UrlOf(node, $"/db/query?level=linearizable&timeout=60s&db_timeout=300s&max_rows=1000000&q={Uri.EscapeDataString(sql)}"), _nodes.Bound));
+        JsonDocument.Parse(
+            await _http.GetStringAsync(
+                UrlOf(
+                    node,
+                    $"/db/query?level=linearizable&timeout=60s&db_timeout=300s&max_rows=1000000&q={Uri.EscapeDataString(sql)}"
+                ),
+                _nodes.Bound
+            )
+        );
 
     private static JsonElement.ArrayEnumerator Values(JsonDocument answer) =>
-        answer.RootElement.GetProperty("results")[0].TryGetProperty("values", out JsonElement values) ? values.EnumerateArray() : throw new InvalidDataException(answer.RootElement.ToString());
+        answer.RootElement.GetProperty("results")[0].TryGetProperty("values", out JsonElement values)
+            ? values.EnumerateArray()
+            : throw new InvalidDataException(answer.RootElement.ToString());
 
     private async Task PostAsync(int node, string path, string body, string type = "application/json")
     {
         using var content = new StringContent(body, Encoding.UTF8, type);
         using HttpResponseMessage answer = await _http.PostAsync(UrlOf(node, path), content, _nodes.Bound);
         string text = await answer.Content.ReadAsStringAsync(_nodes.Bound);
-        Assert.True(answer.IsSuccessStatusCode && !text.Contains("\"error\"", StringComparison.Ordinal), $"{path} was answered {(int)answer.StatusCode} {text}");
+        Assert.True(
+            answer.IsSuccessStatusCode && !text.Contains("\"error\"", StringComparison.Ordinal),
+            $"{path} was answered {(int)answer.StatusCode} {text}"
+        );
     }
 
     private Uri UrlOf(int node, string path) => new($"http://{_nodes.Addresses[node]}{path}");
@@ -228,6 +288,11 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
     private void Tell(string what)
     {
         _began = _began == 0 ? Stopwatch.GetTimestamp() : _began;
-        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{Stopwatch.GetElapsedTime(_began).TotalSeconds,7:0.0} s  {what}"));
+        output.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{Stopwatch.GetElapsedTime(_began).TotalSeconds, 7:0.0} s  {what}"
+            )
+        );
     }
 }

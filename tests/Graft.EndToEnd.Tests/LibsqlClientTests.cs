@@ -15,7 +15,10 @@ public sealed class LibsqlClientTests(LibsqlClientTests.RunningCluster running)
     {
         (GraftNodes nodes, NpmProject client) = await running.StartAsync("LibsqlJs");
         Task<(int Code, string Said)> transfers = client.RunAsync(
-            "node", ["transfers.mjs", .. nodes.Addresses], nodes.Bound);
+            "node",
+            ["transfers.mjs", .. nodes.Addresses],
+            nodes.Bound
+        );
         using var http = new HttpClient();
         var count = new Uri($"http://{nodes.Addresses[0]}/db/query?q=SELECT+count(*)>20+FROM+transfer");
         string hasBegun = "";
@@ -40,7 +43,10 @@ public sealed class LibsqlClientTests(LibsqlClientTests.RunningCluster running)
         (GraftNodes nodes, NpmProject client) = await running.StartAsync(folder);
 
         (int code, string said) = await client.RunAsync(
-            "node", [program, .. nodes.Addresses.SelectMany(arguments)], nodes.Bound);
+            "node",
+            [program, .. nodes.Addresses.SelectMany(arguments)],
+            nodes.Bound
+        );
 
         Assert.True(code == 0, said);
         Assert.Contains("All of it went.", said, StringComparison.Ordinal);

@@ -12,36 +12,41 @@ public sealed class LimitsTests
 {
     /// <summary>Regression test: 200 responses of 6 MB each used 5 GB of memory that was never released.</summary>
     [Fact]
-    public Task Large_responses_are_queued_and_fit_in_a_small_heap() => PlayAsync(
-        "0x20000000",
-        async (_, http, cancellation) =>
+    public Task Large_responses_are_queued_and_fit_in_a_small_heap() =>
+        PlayAsync("0x20000000", async (_, http, cancellation) =>
         {
-            int[] lengths = await Task.WhenAll(Enumerable.Range(0, 16).Select(async _ =>
-            {
-                var query = new Uri("/db/query?q=SELECT+hex(zeroblob(8000000))&timeout=60s", UriKind.Relative);
-                using HttpResponseMessage answer = await http.GetAsync(
-                    query, HttpCompletionOption.ResponseHeadersRead, cancellation);
-                Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
-                await using Stream body = await answer.Content.ReadAsStreamAsync(cancellation);
-                byte[] buffer = new byte[1 << 16];
-                int length = 0;
-                int count;
-                while ((count = await body.ReadAsync(buffer, cancellation)) > 0)
-                {
-                    length += count;
-                }
+            int[] lengths = await Task.WhenAll(
+                Enumerable
+                    .Range(0, 16)
+                    .Select(async _ =>
+                    {
+                        var query = new Uri("/db/query?q=SELECT+hex(zeroblob(8000000))&timeout=60s", UriKind.Relative);
+                        using HttpResponseMessage answer = await http.GetAsync(
+                            query,
+                            HttpCompletionOption.ResponseHeadersRead,
+                            cancellation
+                        );
+                        Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
+                        await using Stream body = await answer.Content.ReadAsStreamAsync(cancellation);
+                        byte[] buffer = new byte[1 << 16];
+                        int length = 0;
+                        int count;
+                        while ((count = await body.ReadAsync(buffer, cancellation)) > 0)
+                        {
+                            length += count;
+                        }
 
-                return length;
-            }));
+                        return length;
+                    })
+            );
 
             Assert.All(lengths, static length => Assert.InRange(length, 16_000_000, 16_001_000));
         });
 
     /// <summary>Request headers need no authentication, and each request may send half a megabyte of them.</summary>
     [Fact]
-    public Task Unfinished_request_headers_fit_in_a_small_heap() => PlayAsync(
-        "0x10000000",
-        async (_, http, cancellation) =>
+    public Task Unfinished_request_headers_fit_in_a_small_heap() =>
+        PlayAsync("0x10000000", async (_, http, cancellation) =>
         {
             byte[] begun = Encoding.ASCII.GetBytes($"GET /db/query?q={new string('x', 500_000)}");
             List<Socket> open = [];
@@ -74,9 +79,8 @@ public sealed class LimitsTests
     /// The write fails and the node logs the reason. By default, SIGXFSZ would terminate the process silently.
     /// </summary>
     [Fact]
-    public Task The_file_size_limit_signal_does_not_terminate_the_process() => PlayAsync(
-        "0x10000000",
-        static async (node, http, cancellation) =>
+    public Task The_file_size_limit_signal_does_not_terminate_the_process() =>
+        PlayAsync("0x10000000", static async (node, http, cancellation) =>
         {
             node.Send(ProcessSignal.FileSize);
 
@@ -86,7 +90,9 @@ public sealed class LimitsTests
         });
 
     private static async Task PlayAsync(
-        string heapBytesMax, Func<ExampleProcess, HttpClient, CancellationToken, Task> play)
+        string heapBytesMax,
+        Func<ExampleProcess, HttpClient, CancellationToken, Task> play
+    )
     {
         using CancellationTokenSource bound = HangLimit.Start();
         DirectoryInfo data = Directory.CreateTempSubdirectory("graft-limits-");
@@ -95,7 +101,8 @@ public sealed class LimitsTests
             await using ExampleProcess node = ExampleProcess.Start(
                 GraftCommand.Project,
                 ["start", "127.0.0.1:0", "--data", Path.Join(data.FullName, "n1"), "--tied", "--json", "--bootstrap"],
-                ("DOTNET_GCHeapHardLimit", heapBytesMax));
+                ("DOTNET_GCHeapHardLimit", heapBytesMax)
+            );
             string address = (await node.ReadAsync("\"address\":\"", bound.Token)).Split('"')[0];
             using var http = new HttpClient { BaseAddress = new Uri($"http://{address}") };
             await play(node, http, bound.Token);

@@ -9,10 +9,16 @@ namespace Graft.EndToEnd.Tests;
 internal sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Longest =
-        [nameof(SessionTests), nameof(Busy), nameof(PodTests), nameof(PageTests)];
+    [
+        nameof(SessionTests),
+        nameof(Busy),
+        nameof(PodTests),
+        nameof(PageTests),
+    ];
 
     public IReadOnlyCollection<TTestCollection> OrderTestCollections<TTestCollection>(
-        IReadOnlyCollection<TTestCollection> testCollections)
+        IReadOnlyCollection<TTestCollection> testCollections
+    )
         where TTestCollection : ITestCollection =>
         [.. testCollections.OrderBy(static each => PlaceOf(each.TestCollectionDisplayName))];
 

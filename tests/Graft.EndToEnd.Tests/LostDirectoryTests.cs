@@ -46,8 +46,9 @@ public sealed class LostDirectoryTests
             do
             {
                 status = await nodes.ExpectAsync(0, "status", "-c", address);
-            }
-            while (!status.Out.Contains("next: another cluster has an address of this one", StringComparison.Ordinal));
+            } while (
+                !status.Out.Contains("next: another cluster has an address of this one", StringComparison.Ordinal)
+            );
         }
 
         string[] doctor = ["doctor", "-c", nodes.Addresses[0]];

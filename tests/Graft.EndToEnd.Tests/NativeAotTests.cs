@@ -70,9 +70,21 @@ public sealed class NativeAotTests : IAsyncDisposable
         string artifacts = Path.Join(SourceTree.Root, "artifacts", "aot");
         string output = Path.Join(artifacts, "program");
         await ReleasedSources.RunAsync(
-            "dotnet", SourceTree.Root, Bound, "publish", $"tools/{Project}", "--output", output, "--artifacts-path",
-            artifacts, "--use-current-runtime", "-nodeReuse:false", "-p:PublishAot=true", "-p:Optimize=false",
-            "-p:RunAnalyzers=false");
+            "dotnet",
+            SourceTree.Root,
+            Bound,
+            "publish",
+            $"tools/{Project}",
+            "--output",
+            output,
+            "--artifacts-path",
+            artifacts,
+            "--use-current-runtime",
+            "-nodeReuse:false",
+            "-p:PublishAot=true",
+            "-p:Optimize=false",
+            "-p:RunAnalyzers=false"
+        );
         return Path.Join(output, OperatingSystem.IsWindows() ? $"{Project}.exe" : Project);
     }
 

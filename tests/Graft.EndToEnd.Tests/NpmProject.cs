@@ -12,7 +12,14 @@ internal sealed class NpmProject(string directory)
     private const string Modules = "node_modules";
 
     private static readonly string[] Unreachable =
-        ["ENOTFOUND", "EAI_AGAIN", "ECONNREFUSED", "ECONNRESET", "ETIMEDOUT", "ENETUNREACH"];
+    [
+        "ENOTFOUND",
+        "EAI_AGAIN",
+        "ECONNREFUSED",
+        "ECONNRESET",
+        "ETIMEDOUT",
+        "ENETUNREACH",
+    ];
 
     // Keyed by folder. Packages installed by an earlier run are reused.
     private static readonly Dictionary<string, Task<string>> Installed = [];
@@ -48,7 +55,10 @@ internal sealed class NpmProject(string directory)
 
     /// <summary>Runs a command in the project directory and returns its exit code and output.</summary>
     internal async Task<(int Code, string Said)> RunAsync(
-        string program, string[] arguments, CancellationToken cancellation)
+        string program,
+        string[] arguments,
+        CancellationToken cancellation
+    )
     {
         var start = new ProcessStartInfo(program, arguments)
         {
@@ -79,7 +89,11 @@ internal sealed class NpmProject(string directory)
     {
         byte[] names = await File.ReadAllBytesAsync(Path.Join(source, "package-lock.json"), cancellation);
         string kept = Path.Join(
-            SourceTree.Root, "artifacts", "npm", Convert.ToHexString(SHA256.HashData(names).AsSpan(0, 8)));
+            SourceTree.Root,
+            "artifacts",
+            "npm",
+            Convert.ToHexString(SHA256.HashData(names).AsSpan(0, 8))
+        );
         if (!Directory.Exists(kept))
         {
             // Install to a temporary directory, so that the next run cannot mistake an interrupted install for a
@@ -104,10 +118,12 @@ internal sealed class NpmProject(string directory)
             (int code, string said) = await RunAsync(
                 "npm",
                 ["ci", "--ignore-scripts", "--no-audit", "--no-fund", "--fetch-retries=1", "--fetch-timeout=30000"],
-                cancellation);
+                cancellation
+            );
             Prerequisite.Require(
                 code == 0 || !Unreachable.Any(said.Contains),
-                $"npm can't reach its registry, so the packages in {directory} can't be installed. {said}");
+                $"npm can't reach its registry, so the packages in {directory} can't be installed. {said}"
+            );
             Assert.True(code == 0, said);
         }
         catch (Win32Exception missing)

@@ -64,8 +64,7 @@ public sealed class OrmTests(OrmTests.Cluster cluster) : IClassFixture<OrmTests.
         string page = Path.Join(SourceTree.Root, LanguageTests.Page);
         CancellationToken cancellation = TestContext.Current.CancellationToken;
 
-        Assert.Contains(
-            $"`{connection}`", await File.ReadAllTextAsync(page, cancellation), StringComparison.Ordinal);
+        Assert.Contains($"`{connection}`", await File.ReadAllTextAsync(page, cancellation), StringComparison.Ordinal);
         Assert.Contains(connection, await File.ReadAllTextAsync(program, cancellation), StringComparison.Ordinal);
     }
 
@@ -91,7 +90,9 @@ public sealed class OrmTests(OrmTests.Cluster cluster) : IClassFixture<OrmTests.
         internal async Task<GraftNodes> StartAsync()
         {
             _ready ??= Task.WhenAll(
-                new NpmProject(_nodes.Root).InstallAsync("OrmJs", _nodes.Bound), _nodes.StartAsync(3));
+                new NpmProject(_nodes.Root).InstallAsync("OrmJs", _nodes.Bound),
+                _nodes.StartAsync(3)
+            );
             await _ready;
             return _nodes;
         }

@@ -10,9 +10,13 @@ public sealed class PackageTests : IDisposable
 {
     private static readonly (string Runtime, string File)[] Natives =
     [
-        ("linux-x64", "libe_sqlite3.so"), ("linux-arm64", "libe_sqlite3.so"), ("linux-musl-x64", "libe_sqlite3.so"),
-        ("osx-x64", "libe_sqlite3.dylib"), ("osx-arm64", "libe_sqlite3.dylib"),
-        ("win-x64", "e_sqlite3.dll"), ("win-arm64", "e_sqlite3.dll"),
+        ("linux-x64", "libe_sqlite3.so"),
+        ("linux-arm64", "libe_sqlite3.so"),
+        ("linux-musl-x64", "libe_sqlite3.so"),
+        ("osx-x64", "libe_sqlite3.dylib"),
+        ("osx-arm64", "libe_sqlite3.dylib"),
+        ("win-x64", "e_sqlite3.dll"),
+        ("win-arm64", "e_sqlite3.dll"),
     ];
 
     private readonly CancellationTokenSource _bound = HangLimit.Start();
@@ -37,10 +41,18 @@ public sealed class PackageTests : IDisposable
         // A program that needed an installed runtime would search only this path, and fail.
         Type("export DOTNET_ROOT=/nonexistent");
         Type("terminal graft start 127.0.0.1:8080 -c 127.0.0.1:8080");
-        Type("graft command 'CREATE TABLE t(x); INSERT INTO t VALUES (7)'", "1 row changed, last id 1; committed at index 5, 9 ms\n");
+        Type(
+            "graft command 'CREATE TABLE t(x); INSERT INTO t VALUES (7)'",
+            "1 row changed, last id 1; committed at index 5, 9 ms\n"
+        );
         Type("graft query 'SELECT x FROM t' -q", "X\n7\n");
-        Type("graft backup t.db -q && graft restore t.db --yes && graft doctor && graft log verify graft-data/127.0.0.1-8080 && graft help exit-codes && graft member list --json");
-        Type("curl -sS -d '[\"SELECT x FROM t\"]' http://127.0.0.1:8080/db/query; echo", "{\"results\":[{\"columns\":[\"x\"],\"types\":[\"integer\"],\"values\":[[7]]}]}\n");
+        Type(
+            "graft backup t.db -q && graft restore t.db --yes && graft doctor && graft log verify graft-data/127.0.0.1-8080 && graft help exit-codes && graft member list --json"
+        );
+        Type(
+            "curl -sS -d '[\"SELECT x FROM t\"]' http://127.0.0.1:8080/db/query; echo",
+            "{\"results\":[{\"columns\":[\"x\"],\"types\":[\"integer\"],\"values\":[[7]]}]}\n"
+        );
         await _session.AssertAsync(_bound.Token);
     }
 
@@ -56,7 +68,9 @@ public sealed class PackageTests : IDisposable
         Type("test -x control/preinst -a -x control/postinst");
         Type("test -x control/prerm -a -x control/postrm");
         Type("cat control/conffiles", "/etc/default/graft\n");
-        Type("grep -l graft usr/share/bash-completion/completions/graft usr/share/zsh/vendor-completions/_graft usr/share/fish/vendor_completions.d/graft.fish");
+        Type(
+            "grep -l graft usr/share/bash-completion/completions/graft usr/share/zsh/vendor-completions/_graft usr/share/fish/vendor_completions.d/graft.fish"
+        );
         await _session.AssertAsync(_bound.Token);
     }
 
@@ -72,7 +86,9 @@ public sealed class PackageTests : IDisposable
         ReleasedSources released = await ReleasedSources.OfAsync(Settings.ReleasedCommit, _bound.Token);
         _session.Environment["RELEASED"] = released.Package;
         Type("mkdir -p layer/above layer/work layer/root && new=$(made deb) && old=$(\"$RELEASED\" deb | tail -n 1)");
-        _session.Write("inside.sh", """
+        _session.Write(
+            "inside.sh",
+            """
             set -e
             export DEBIAN_FRONTEND=noninteractive HOME=/root GRAFT_CONFIG=none
             node=http://127.0.0.1:8080 text='Content-Type: text/plain'
@@ -110,15 +126,19 @@ public sealed class PackageTests : IDisposable
             use_the_rest
             echo "the old one again"
 
-            """);
-        _session.Write("install.sh", """
+            """
+        );
+        _session.Write(
+            "install.sh",
+            """
             mount -t overlay overlay -o lowerdir=/,upperdir=layer/above,workdir=layer/work layer/root
             mount --rbind /dev layer/root/dev
             mount -t proc proc layer/root/proc
             cp "$1" layer/root/old.deb && cp "$2" layer/root/new.deb && cp inside.sh layer/root
             exec chroot layer/root bash /inside.sh
 
-            """);
+            """
+        );
         Type("unshare --mount --pid --fork bash install.sh \"$old\" \"$new\"", "200\nbin\ntidy\nthe old one again\n");
         await _session.AssertAsync(_bound.Token);
     }
@@ -128,26 +148,32 @@ public sealed class PackageTests : IDisposable
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "Only root can go into the image without Docker.");
         Type("mkdir image && tar -xzOf \"$(made image)\" layer.tar | tar -xp -C image && mkdir -p image/data");
-        _session.Write("inside.sh", """
+        _session.Write(
+            "inside.sh",
+            """
             graft start 127.0.0.1:8080 -c 127.0.0.1:8080 --time-zone Europe/Berlin &
             graft command -q 'CREATE TABLE t(x); INSERT INTO t VALUES (7)' --timeout 5m >/dev/null
             graft query -q 'SELECT x FROM t'
             whoami
 
-            """);
+            """
+        );
         Type("cp inside.sh image && mount_proc='mount -t proc proc image/proc && mount --bind /dev image/dev'");
         Type(
             "unshare --mount --pid --fork bash -c \"$mount_proc && "
-            + "exec chroot --userspec 999:999 image /bin/sh -c 'cd /var/lib/graft && exec sh /inside.sh'\" "
-            + "2>/dev/null | tail -n 3",
-            "X\n7\ngraft\n");
+                + "exec chroot --userspec 999:999 image /bin/sh -c 'cd /var/lib/graft && exec sh /inside.sh'\" "
+                + "2>/dev/null | tail -n 3",
+            "X\n7\ngraft\n"
+        );
         await _session.AssertAsync(_bound.Token);
     }
 
     [Fact]
     public async Task A_tool_package_contains_the_command_and_its_dependencies()
     {
-        Type("packed=$(made tool) && dotnet tool install Graft.Cli --tool-path tools --source \"$(dirname \"$packed\")\"");
+        Type(
+            "packed=$(made tool) && dotnet tool install Graft.Cli --tool-path tools --source \"$(dirname \"$packed\")\""
+        );
         Type("tools/graft --version", "graft version 0.3.0 (commit 0123456789ab)\n");
         Type("graft() { tools/graft \"$@\"; }; terminal graft start 127.0.0.1:8080 -c 127.0.0.1:8080");
         Type("graft query 'SELECT 7 AS x' -q", "X\n7\n");
@@ -168,7 +194,9 @@ public sealed class PackageTests : IDisposable
         TypeSource();
         Type("dotnet new console -o Shop && cd Shop");
         Type("dotnet add package Graft.EntityFrameworkCore && dotnet add package Graft.TestServer");
-        _session.Write("Program.cs", """
+        _session.Write(
+            "Program.cs",
+            """
             using Graft.TestServer;
             using Microsoft.EntityFrameworkCore;
 
@@ -185,7 +213,8 @@ public sealed class PackageTests : IDisposable
                 public DbSet<Customer> Customers => Set<Customer>();
             }
 
-            """);
+            """
+        );
         Type("dotnet build -warnaserror");
         Type("bin/Debug/net10.0/Shop", "ann\n");
         await _session.AssertAsync(_bound.Token);

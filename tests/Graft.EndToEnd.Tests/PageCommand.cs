@@ -17,9 +17,12 @@ internal sealed record PageCommand(string Text, string Output)
     internal static IEnumerable<PageCommand> Of(MarkdownBlock block)
     {
         string[] lines = block.Text.TrimEnd('\n').Split('\n');
-        for (int at = 0; at < lines.Length;)
+        for (int at = 0; at < lines.Length; )
         {
-            Assert.True(lines[at].StartsWith(Prompt, StringComparison.Ordinal), $"A console block begins with a command behind '{Prompt}': {block.Text}");
+            Assert.True(
+                lines[at].StartsWith(Prompt, StringComparison.Ordinal),
+                $"A console block begins with a command behind '{Prompt}': {block.Text}"
+            );
             string text = lines[at++][Prompt.Length..];
             for (; at < lines.Length && lines[at].StartsWith(Continuation, StringComparison.Ordinal); at++)
             {

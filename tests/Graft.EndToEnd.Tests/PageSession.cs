@@ -88,7 +88,8 @@ internal sealed partial class PageSession : IDisposable
             (string text, string shown) = (_commands[i].Text, _commands[i].Output);
             Assert.True(
                 shown.Length == 0 ? outcomes[i].Status == 0 : IsLike(shown, outcomes[i].Output),
-                $"The page says of '{text}':\n{shown}and it was, with status {outcomes[i].Status}:\n{outcomes[i].Output}\nAll of it:\n{string.Concat(outcomes.Select(static each => each.Output))}");
+                $"The page says of '{text}':\n{shown}and it was, with status {outcomes[i].Status}:\n{outcomes[i].Output}\nAll of it:\n{string.Concat(outcomes.Select(static each => each.Output))}"
+            );
         }
     }
 
@@ -104,10 +105,24 @@ internal sealed partial class PageSession : IDisposable
         }
 
         string said = Killed().Replace(await RunAsync("bash", Replace(script, _ports), cancellation), "");
-        string[] outputs = [.. Replace(said, _ports.ToDictionary(static port => port.Value, static port => port.Key)).Split($"\n{Marker}").Skip(1)];
+        string[] outputs =
+        [
+            .. Replace(said, _ports.ToDictionary(static port => port.Value, static port => port.Key))
+                .Split($"\n{Marker}")
+                .Skip(1),
+        ];
         Assert.True(outputs.Length == _commands.Count + 1, $"The page's commands ended early. {said}");
-        return [.. Enumerable.Range(0, _commands.Count).Select(i =>
-            (outputs[i][(outputs[i].IndexOf('\n', StringComparison.Ordinal) + 1)..], int.Parse(outputs[i + 1].Split('\n')[0], CultureInfo.InvariantCulture)))];
+        return
+        [
+            .. Enumerable
+                .Range(0, _commands.Count)
+                .Select(i =>
+                    (
+                        outputs[i][(outputs[i].IndexOf('\n', StringComparison.Ordinal) + 1)..],
+                        int.Parse(outputs[i + 1].Split('\n')[0], CultureInfo.InvariantCulture)
+                    )
+                ),
+        ];
     }
 
     /// <summary>
@@ -135,7 +150,13 @@ internal sealed partial class PageSession : IDisposable
 
     private void FindPorts(string script)
     {
-        foreach (string address in Address().Matches(script).Select(static match => match.Value.Replace('-', ':')).Distinct().Except(_ports.Keys))
+        foreach (
+            string address in Address()
+                .Matches(script)
+                .Select(static match => match.Value.Replace('-', ':'))
+                .Distinct()
+                .Except(_ports.Keys)
+        )
         {
             _ports[address] = FindPort().ToString();
         }
@@ -150,23 +171,29 @@ internal sealed partial class PageSession : IDisposable
     {
         for (; ; )
         {
-            var place = new IPEndPoint(IPAddress.Loopback, PortMin + (int)((uint)Interlocked.Increment(ref _lastPort) % PortCount));
+            var place = new IPEndPoint(
+                IPAddress.Loopback,
+                PortMin + (int)((uint)Interlocked.Increment(ref _lastPort) % PortCount)
+            );
             try
             {
                 using var listener = new TcpListener(place);
                 listener.Start();
                 return place;
             }
-            catch (SocketException taken) when (taken.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied)
-            {
-            }
+            catch (SocketException taken)
+                when (taken.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied) { }
         }
     }
 
     // Replace in a single pass, so that a substituted address is not replaced again.
-    private static string Replace(string text, Dictionary<string, string> addresses) => Address().Replace(
-        text,
-        match => addresses.TryGetValue(match.Value.Replace('-', ':'), out string? other) ? match.Value.Contains('-', StringComparison.Ordinal) ? other.Replace(':', '-') : other : match.Value);
+    private static string Replace(string text, Dictionary<string, string> addresses) =>
+        Address()
+            .Replace(text, match => addresses.TryGetValue(match.Value.Replace('-', ':'), out string? other)
+                    ? match.Value.Contains('-', StringComparison.Ordinal)
+                        ? other.Replace(':', '-')
+                        : other
+                    : match.Value);
 
     /// <summary>
     /// Runs a script in the session's directory with the built <c>graft</c> on the PATH, and returns its output.
@@ -174,7 +201,13 @@ internal sealed partial class PageSession : IDisposable
     /// <exception cref="System.ComponentModel.Win32Exception">The shell isn't installed.</exception>
     internal async Task<string> RunAsync(string shell, string script, CancellationToken cancellation)
     {
-        var start = new ProcessStartInfo(shell, ["-c", script]) { WorkingDirectory = Root, RedirectStandardOutput = true, RedirectStandardInput = true, UseShellExecute = false };
+        var start = new ProcessStartInfo(shell, ["-c", script])
+        {
+            WorkingDirectory = Root,
+            RedirectStandardOutput = true,
+            RedirectStandardInput = true,
+            UseShellExecute = false,
+        };
         start.Environment["GRAFT"] = SourceTree.Root;
         start.Environment["PATH"] = $"{Root}:{System.Environment.GetEnvironmentVariable("PATH")}";
         start.Environment["DOTNET_NOLOGO"] = "1";
@@ -214,24 +247,43 @@ internal sealed partial class PageSession : IDisposable
         }
     }
 
-    private static Regex Pattern(string shown) => new(
-        "^" + string.Join("", Mask(shown).TrimEnd().Split('\n').Select(static line => line == "..." ? "(.*\n)*?" : $"{Regex.Escape(line)}\n")) + "$",
-        RegexOptions.None,
-        TimeSpan.FromSeconds(10));
+    private static Regex Pattern(string shown) =>
+        new(
+            "^"
+                + string.Join(
+                    "",
+                    Mask(shown)
+                        .TrimEnd()
+                        .Split('\n')
+                        .Select(static line => line == "..." ? "(.*\n)*?" : $"{Regex.Escape(line)}\n")
+                )
+                + "$",
+            RegexOptions.None,
+            TimeSpan.FromSeconds(10)
+        );
 
     // Masks numbers that vary between runs, and their alignment. Sorts member lines, because they are ordered by random
     // IDs.
     private static string Mask(string output)
     {
-        List<string> lines = [.. output.TrimEnd().Split('\n').Select(static line =>
-        {
-            line = Varying().Replace(line, static match => match.Groups["word"].Value + Masked);
-            line = Address().IsMatch(line) ? Figure().Replace(line, Masked) : line;
-            return Blanks().Replace(line.TrimEnd(), " ");
-        })];
+        List<string> lines =
+        [
+            .. output
+                .TrimEnd()
+                .Split('\n')
+                .Select(static line =>
+                {
+                    line = Varying().Replace(line, static match => match.Groups["word"].Value + Masked);
+                    line = Address().IsMatch(line) ? Figure().Replace(line, Masked) : line;
+                    return Blanks().Replace(line.TrimEnd(), " ");
+                }),
+        ];
         for (int start = 0; start < lines.Count; start++)
         {
-            int count = lines.Skip(start).TakeWhile(static line => line.StartsWith($"{Masked} ", StringComparison.Ordinal)).Count();
+            int count = lines
+                .Skip(start)
+                .TakeWhile(static line => line.StartsWith($"{Masked} ", StringComparison.Ordinal))
+                .Count();
             lines.Sort(start, count, StringComparer.Ordinal);
             start += count;
         }
@@ -248,7 +300,11 @@ internal sealed partial class PageSession : IDisposable
     private static partial Regex Address();
 
     // The message that a non-interactive shell prints when the page kills a process.
-    [GeneratedRegex(@"bash: line [0-9]+: +[0-9]+ Killed .*\n", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
+    [GeneratedRegex(
+        @"bash: line [0-9]+: +[0-9]+ Killed .*\n",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Killed();
 
     [GeneratedRegex(@"^(\./)?graft (start|run) [^&]*$", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
@@ -259,7 +315,8 @@ internal sealed partial class PageSession : IDisposable
     [GeneratedRegex(
         @"(?<word>""(\w*([iI]ndex|[tT]erm|[mM]s|[bB]ytes|[cC]ommitted)|trailsBy|p[0-9]+|max|\w*[sS]econds|\w*[pP]erSecond|done|rowsFound|revision|requests)"": ?)-?[0-9.]+|\b[0-9a-f]{12,64}\b|\b(n[0-9]{10,}|c[0-9a-f]{10,})\b|(?<word>\b(index|term|after|before-|committed up to)[ =]?)[0-9][0-9,]*|\b[0-9][0-9.,]* ?(µs|ms|s|min|B|KB|MB|GB|TB|KiB|MiB|GiB)\b|\b[0-9][0-9.,]*(?=/s\b)|[0-9]{4}-[0-9]{2}-[0-9]{2}|[0-9]{2}:[0-9]{2}(:[0-9]{2}(\.[0-9]+)?)?|(?<word>\.NET )[0-9.]+",
         RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 10_000)]
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Varying();
 
     // A line with an address also shows the member's term and log indexes.

@@ -12,15 +12,25 @@ public sealed class PageTests(PageTests.RunningCluster running) : IClassFixture<
     internal const string Embedding = "docs/tutorials/embed-in-your-app.md";
 
     // Other tests run these pages: most contain programs, and one is about lost machines.
-    private static readonly string[] Elsewhere = [Embedding, TutorialTests.Database, LanguageTests.Page, "docs/tutorials/test-your-state-machine.md", "docs/operations/quorum-loss.md"];
+    private static readonly string[] Elsewhere =
+    [
+        Embedding,
+        TutorialTests.Database,
+        LanguageTests.Page,
+        "docs/tutorials/test-your-state-machine.md",
+        "docs/operations/quorum-loss.md",
+    ];
 
     public static TheoryData<string> Pages =>
-        [.. Directory.EnumerateFiles(Path.Join(SourceTree.Root, "docs"), "*.md", SearchOption.AllDirectories)
-            .Append(Path.Join(SourceTree.Root, "README.md"))
-            .Where(static file => CommandsOf(file).Length > 0)
-            .Select(static file => Path.GetRelativePath(SourceTree.Root, file))
-            .Except(Elsewhere)
-            .Order(StringComparer.Ordinal)];
+        [
+            .. Directory
+                .EnumerateFiles(Path.Join(SourceTree.Root, "docs"), "*.md", SearchOption.AllDirectories)
+                .Append(Path.Join(SourceTree.Root, "README.md"))
+                .Where(static file => CommandsOf(file).Length > 0)
+                .Select(static file => Path.GetRelativePath(SourceTree.Root, file))
+                .Except(Elsewhere)
+                .Order(StringComparer.Ordinal),
+        ];
 
     [Theory]
     [MemberData(nameof(Pages))]
@@ -42,7 +52,12 @@ public sealed class PageTests(PageTests.RunningCluster running) : IClassFixture<
     }
 
     private static PageCommand[] CommandsOf(string file) =>
-        [.. MarkdownBlock.Of(File.ReadAllText(file)).Where(static block => block.Language == "console").SelectMany(PageCommand.Of)];
+        [
+            .. MarkdownBlock
+                .Of(File.ReadAllText(file))
+                .Where(static block => block.Language == "console")
+                .SelectMany(PageCommand.Of),
+        ];
 
     /// <summary>One node, started for the first page that needs it.</summary>
     public sealed class RunningCluster : IAsyncDisposable

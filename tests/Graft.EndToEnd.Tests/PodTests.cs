@@ -18,7 +18,10 @@ public sealed partial class PodTests
             var orders = new TheoryData<int, int, int, int> { { 2, 1, 0, 1 } };
             if (Settings.HasAllPodOrders)
             {
-                foreach ((int a, int b, int c) in (ReadOnlySpan<(int, int, int)>)[(0, 1, 2), (0, 2, 1), (1, 0, 2), (1, 2, 0), (2, 0, 1), (2, 1, 0)])
+                foreach (
+                    (int a, int b, int c) in (ReadOnlySpan<(int, int, int)>)
+                        [(0, 1, 2), (0, 2, 1), (1, 0, 2), (1, 2, 0), (2, 0, 1), (2, 1, 0)]
+                )
                 {
                     orders.Add(a, b, c, 0);
                     orders.Add(a, b, c, 3);
@@ -38,7 +41,8 @@ public sealed partial class PodTests
         int started = 0;
         foreach (int pod in (int[])[first, second, third])
         {
-            founding = started++ == before ? pods.RunAsync(0, "bootstrap", "-c", pods.Cluster, "--timeout", "2m") : founding;
+            founding =
+                started++ == before ? pods.RunAsync(0, "bootstrap", "-c", pods.Cluster, "--timeout", "2m") : founding;
             pods.Start(pod);
         }
 
@@ -84,7 +88,10 @@ public sealed partial class PodTests
 
         // The empty pods are live but not ready. Even a second bootstrap is rejected while the survivor reports an
         // existing cluster.
-        while (await pods.ProbeAsync(0, "/livez") != HttpStatusCode.OK || await pods.ProbeAsync(2, "/livez") != HttpStatusCode.OK)
+        while (
+            await pods.ProbeAsync(0, "/livez") != HttpStatusCode.OK
+            || await pods.ProbeAsync(2, "/livez") != HttpStatusCode.OK
+        )
         {
             await Task.Delay(50, pods.Bound);
         }
@@ -96,7 +103,12 @@ public sealed partial class PodTests
         // As docs/operations/kubernetes.md requires, stop all pods before working on the survivor's volume.
         await Task.WhenAll(pods.StopAsync(0), pods.StopAsync(1), pods.StopAsync(2));
         string plan = await pods.RunAsync(0, "member", "force-remove", "--data", pods.VolumeOf(1), "--dry-run");
-        string[] lost = [.. LostMember().Matches(plan[plan.LastIndexOf("force-remove", StringComparison.Ordinal)..]).Select(static match => match.Groups["id"].Value)];
+        string[] lost =
+        [
+            .. LostMember()
+                .Matches(plan[plan.LastIndexOf("force-remove", StringComparison.Ordinal)..])
+                .Select(static match => match.Groups["id"].Value),
+        ];
         await pods.RunAsync(0, ["member", "force-remove", .. lost, "--data", pods.VolumeOf(1), "--yes"]);
         foreach (int pod in (int[])[0, 1, 2])
         {

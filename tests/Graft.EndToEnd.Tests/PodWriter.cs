@@ -20,13 +20,26 @@ internal sealed class PodWriter : IAsyncDisposable
     private PodWriter(Pods pods)
     {
         _pods = pods;
-        _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"app:{Pods.Secret}")));
+        _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue(
+            "Basic",
+            Convert.ToBase64String(Encoding.UTF8.GetBytes($"app:{Pods.Secret}"))
+        );
         _stop = CancellationTokenSource.CreateLinkedTokenSource(pods.Bound);
     }
 
     internal static async Task<PodWriter> StartAsync(Pods pods)
     {
-        await pods.RunAsync(0, "user", "add", "app", "admin", "--new-password-file", pods.SecretFile, "-c", pods.Cluster);
+        await pods.RunAsync(
+            0,
+            "user",
+            "add",
+            "app",
+            "admin",
+            "--new-password-file",
+            pods.SecretFile,
+            "-c",
+            pods.Cluster
+        );
         var writer = new PodWriter(pods);
         while (!await writer.TryAsync("CREATE TABLE IF NOT EXISTS writes(number INTEGER PRIMARY KEY)"))
         {
@@ -43,8 +56,20 @@ internal sealed class PodWriter : IAsyncDisposable
         await _stop.CancelAsync();
         await _running;
         Assert.NotEmpty(_confirmed);
-        string rows = await _pods.RunAsync(0, "query", "SELECT number FROM writes", "--csv", "--no-header", "-c", _pods.Cluster);
-        HashSet<long> found = [.. rows.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static row => long.Parse(row, CultureInfo.InvariantCulture))];
+        string rows = await _pods.RunAsync(
+            0,
+            "query",
+            "SELECT number FROM writes",
+            "--csv",
+            "--no-header",
+            "-c",
+            _pods.Cluster
+        );
+        HashSet<long> found =
+        [
+            .. rows.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(static row => long.Parse(row, CultureInfo.InvariantCulture)),
+        ];
         Assert.Empty(_confirmed.Except(found));
     }
 
@@ -82,10 +107,17 @@ internal sealed class PodWriter : IAsyncDisposable
         try
         {
             using var body = new StringContent($"[\"{sql}\"]", Encoding.UTF8, "application/json");
-            using HttpResponseMessage answer = await _http.PostAsync(new Uri(_pods.Servers[_next++ % 3], "/db/execute"), body, _stop.Token);
-            return answer.IsSuccessStatusCode && !(await answer.Content.ReadAsStringAsync(_stop.Token)).Contains("error", StringComparison.Ordinal);
+            using HttpResponseMessage answer = await _http.PostAsync(
+                new Uri(_pods.Servers[_next++ % 3], "/db/execute"),
+                body,
+                _stop.Token
+            );
+            return answer.IsSuccessStatusCode
+                && !(await answer.Content.ReadAsStringAsync(_stop.Token)).Contains("error", StringComparison.Ordinal);
         }
-        catch (Exception away) when (away is HttpRequestException || (away is OperationCanceledException && !_stop.IsCancellationRequested))
+        catch (Exception away)
+            when (away is HttpRequestException || (away is OperationCanceledException && !_stop.IsCancellationRequested)
+            )
         {
             return false;
         }

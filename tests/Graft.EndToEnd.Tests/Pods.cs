@@ -19,7 +19,10 @@ internal sealed partial class Pods : IAsyncDisposable
 
     private readonly CancellationTokenSource _bound = HangLimit.Start();
     private readonly string _root = Directory.CreateTempSubdirectory("graft-pods-").FullName;
-    private readonly string[] _addresses = [.. Enumerable.Range(0, Count).Select(static _ => PageSession.FindPort().ToString())];
+    private readonly string[] _addresses =
+    [
+        .. Enumerable.Range(0, Count).Select(static _ => PageSession.FindPort().ToString()),
+    ];
     private readonly Process?[] _running = new Process?[Count];
     private readonly int[] _starts = new int[Count];
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
@@ -29,7 +32,9 @@ internal sealed partial class Pods : IAsyncDisposable
     {
         var manifests = new YamlStream();
         manifests.Load(new StringReader(File.ReadAllText(Path.Join(SourceTree.Root, "deploy", "kubernetes.yaml"))));
-        YamlNode container = Assert.Single(manifests.Documents, static each => $"{each.RootNode["kind"]}" == "StatefulSet").RootNode["spec"]["template"]["spec"]["containers"][0];
+        YamlNode container = Assert
+            .Single(manifests.Documents, static each => $"{each.RootNode["kind"]}" == "StatefulSet")
+            .RootNode["spec"]["template"]["spec"]["containers"][0];
         Assert.Equal(["/bin/sh", "-c"], ((YamlSequenceNode)container["command"]).Select(static word => $"{word}"));
         _command = $"{Assert.Single((YamlSequenceNode)container["args"])}";
         File.WriteAllText(SecretFile, Secret);
@@ -37,7 +42,10 @@ internal sealed partial class Pods : IAsyncDisposable
         if (!OperatingSystem.IsWindows())
         {
             File.SetUnixFileMode(SecretFile, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-            File.SetUnixFileMode(PathOf("graft"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            File.SetUnixFileMode(
+                PathOf("graft"),
+                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+            );
         }
     }
 
@@ -48,7 +56,14 @@ internal sealed partial class Pods : IAsyncDisposable
     /// <summary>The addresses of the three pods that the manifest lists.</summary>
     internal string Cluster => string.Join(',', _addresses[..3]);
 
-    internal string Said => string.Join('\n', Directory.EnumerateFiles(_root, "*.log").Order(StringComparer.Ordinal).Select(static file => $"{Path.GetFileName(file)}:\n{File.ReadAllText(file)}"));
+    internal string Said =>
+        string.Join(
+            '\n',
+            Directory
+                .EnumerateFiles(_root, "*.log")
+                .Order(StringComparer.Ordinal)
+                .Select(static file => $"{Path.GetFileName(file)}:\n{File.ReadAllText(file)}")
+        );
 
     internal string SecretFile => PathOf("secret");
 
@@ -59,14 +74,18 @@ internal sealed partial class Pods : IAsyncDisposable
     /// <summary>Starts a pod on its volume without waiting for readiness.</summary>
     internal void Start(int pod)
     {
-        string local = _command.Replace("\"$HOSTNAME.graft.$NAMESPACE.svc:8080\"", _addresses[pod], StringComparison.Ordinal)
+        string local = _command
+            .Replace("\"$HOSTNAME.graft.$NAMESPACE.svc:8080\"", _addresses[pod], StringComparison.Ordinal)
             .Replace("0.0.0.0:8080", _addresses[pod], StringComparison.Ordinal)
             .Replace(" /data ", $" '{VolumeOf(pod)}' ", StringComparison.Ordinal)
             .Replace("/secret/secret", $"'{SecretFile}'", StringComparison.Ordinal);
         local = PodName().Replace(local, match => _addresses[match.Groups["number"].Value[0] - '0']);
         Assert.DoesNotContain(":8080", local, StringComparison.Ordinal);
         _starts[pod]++;
-        var start = new ProcessStartInfo("/bin/sh", ["-c", $"exec >'{LogOf(pod)}' 2>&1\n{local}"]) { UseShellExecute = false };
+        var start = new ProcessStartInfo("/bin/sh", ["-c", $"exec >'{LogOf(pod)}' 2>&1\n{local}"])
+        {
+            UseShellExecute = false,
+        };
         start.Environment["PATH"] = $"{_root}:{Environment.GetEnvironmentVariable("PATH")}";
         start.Environment["HOSTNAME"] = $"graft-{pod}";
         start.Environment["NAMESPACE"] = "default";
@@ -92,8 +111,16 @@ internal sealed partial class Pods : IAsyncDisposable
     /// <summary>Runs a graft command with the cluster secret and asserts its exit code.</summary>
     internal async Task<string> RunAsync(int code, params string[] typed)
     {
-        GraftCommand ended = await GraftCommand.RunAsync("", [.. typed, "--secret-file", SecretFile, "--config", "none"], Bound, _root);
-        Assert.True(ended.Code == code, $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n{Said}");
+        GraftCommand ended = await GraftCommand.RunAsync(
+            "",
+            [.. typed, "--secret-file", SecretFile, "--config", "none"],
+            Bound,
+            _root
+        );
+        Assert.True(
+            ended.Code == code,
+            $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n{Said}"
+        );
         return ended.Out;
     }
 
@@ -105,7 +132,8 @@ internal sealed partial class Pods : IAsyncDisposable
             using HttpResponseMessage answer = await _http.GetAsync(new Uri(Servers[pod], path), Bound);
             return answer.StatusCode;
         }
-        catch (Exception silent) when (silent is HttpRequestException or TaskCanceledException && !Bound.IsCancellationRequested)
+        catch (Exception silent)
+            when (silent is HttpRequestException or TaskCanceledException && !Bound.IsCancellationRequested)
         {
             return null;
         }
@@ -184,6 +212,10 @@ internal sealed partial class Pods : IAsyncDisposable
     [GeneratedRegex(@"graft-(?<number>\d)\.graft:8080", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex PodName();
 
-    [GeneratedRegex(@"^ready .* cluster (?<id>c[0-9a-f]+)\n", RegexOptions.ExplicitCapture | RegexOptions.Multiline, matchTimeoutMilliseconds: 10_000)]
+    [GeneratedRegex(
+        @"^ready .* cluster (?<id>c[0-9a-f]+)\n",
+        RegexOptions.ExplicitCapture | RegexOptions.Multiline,
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex ClusterId();
 }

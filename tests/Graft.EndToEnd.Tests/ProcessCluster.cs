@@ -17,7 +17,8 @@ internal sealed class ProcessCluster : IAsyncDisposable
 
     internal IReadOnlyList<NodeAddress> Addresses => _addresses;
 
-    internal NodeChild this[int node] => _children[node] ?? throw new InvalidOperationException($"Node {node} isn't running.");
+    internal NodeChild this[int node] =>
+        _children[node] ?? throw new InvalidOperationException($"Node {node} isn't running.");
 
     internal static async Task<ProcessCluster> StartAsync(string[] extra, CancellationToken cancellation)
     {
@@ -89,7 +90,12 @@ internal sealed class ProcessCluster : IAsyncDisposable
     internal async Task<string> ReportAsync(int node, CancellationToken cancellation)
     {
         await using var connections = new NodeConnections([_addresses[node]]);
-        CallEnd end = await new NodeCaller(connections, 0).ReadAsync(ReadConsistency.Linearizable, LedgerQuery.Report, HangLimit.Duration, cancellation);
+        CallEnd end = await new NodeCaller(connections, 0).ReadAsync(
+            ReadConsistency.Linearizable,
+            LedgerQuery.Report,
+            HangLimit.Duration,
+            cancellation
+        );
         Assert.True(end.Outcome == CallOutcome.Done, $"Node {node} doesn't tell its state. {end.Text}");
         Assert.True(ReadReply.TryRead(end.Body, out QueryResult result));
         return Encoding.UTF8.GetString(result.Answer.Span);
@@ -135,13 +141,14 @@ internal sealed class ProcessCluster : IAsyncDisposable
         }
     }
 
-    private NodeChildOptions OptionsOf(int node) => new()
-    {
-        Data = Path.Join(_root, $"node{node}"),
-        Listen = _addresses[node].Host is null ? NodeAddress.Parse($"{PageSession.FindPort()}") : _addresses[node],
-        Join = node == 0 ? [] : [_addresses[0]],
-        Extra = _extra,
-    };
+    private NodeChildOptions OptionsOf(int node) =>
+        new()
+        {
+            Data = Path.Join(_root, $"node{node}"),
+            Listen = _addresses[node].Host is null ? NodeAddress.Parse($"{PageSession.FindPort()}") : _addresses[node],
+            Join = node == 0 ? [] : [_addresses[0]],
+            Extra = _extra,
+        };
 
     private async ValueTask ForgetAsync(int node)
     {

@@ -48,9 +48,13 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         Assert.Equal(commands.Length, before.Length);
         string[] differences =
         [
-            .. commands.Index().Where(each => before[each.Index] != after[each.Index])
-                .Select(each => $"{Encoding.UTF8.GetString(Convert.FromHexString(each.Item))}\n"
-                    + $"  then: {before[each.Index]}\n  now:  {after[each.Index]}"),
+            .. commands
+                .Index()
+                .Where(each => before[each.Index] != after[each.Index])
+                .Select(each =>
+                    $"{Encoding.UTF8.GetString(Convert.FromHexString(each.Item))}\n"
+                    + $"  then: {before[each.Index]}\n  now:  {after[each.Index]}"
+                ),
         ];
         Assert.True(differences.Length == 0, string.Join('\n', differences.Take(20)));
     }
@@ -78,12 +82,19 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         ILookup<int, (long Number, long Id)> rows = await ReadWritesAsync();
         string[] findings =
         [
-            .. writers.Index().SelectMany(each =>
-                each.Item.Compare(rows[each.Index].ToLookup(static row => row.Number, static row => row.Id))),
+            .. writers
+                .Index()
+                .SelectMany(each =>
+                    each.Item.Compare(rows[each.Index].ToLookup(static row => row.Number, static row => row.Id))
+                ),
         ];
         Assert.True(findings.Length == 0, string.Join('\n', findings));
-        while (!(await _http.GetStringAsync(UrlOf(_nodes.Addresses[0], "status"), _nodes.Bound))
-            .Contains($"\"sql_rules\":{NewestRules}", StringComparison.Ordinal))
+        while (
+            !(await _http.GetStringAsync(UrlOf(_nodes.Addresses[0], "status"), _nodes.Bound)).Contains(
+                $"\"sql_rules\":{NewestRules}",
+                StringComparison.Ordinal
+            )
+        )
         {
             await Task.Delay(100, _nodes.Bound);
         }
@@ -97,12 +108,14 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         Uri[] servers = [.. _nodes.Addresses.Select(static address => new Uri($"http://{address}"))];
         HttpWriter[] clients =
         [
-            .. Enumerable.Range(firstClient, 4)
+            .. Enumerable
+                .Range(firstClient, 4)
                 .Select(id => new HttpWriter(id, servers, hasKeys: id % 2 == 0, random.Fork(), longest: 2000)),
         ];
         using var stop = new CancellationTokenSource();
         Task writing = Task.WhenAll(
-            clients.Select(client => Task.Run(() => client.RunAsync(stop.Token, _nodes.Bound), _nodes.Bound)));
+            clients.Select(client => Task.Run(() => client.RunAsync(stop.Token, _nodes.Bound), _nodes.Bound))
+        );
         for (int script = 0; script < 5; script++)
         {
             if (script == 2 && upgraded < _nodes.Addresses.Count)
@@ -139,8 +152,16 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
 
     private Task RunTestAsync(string program, string test, string variable, string value) =>
         ReleasedSources.RunAsync(
-            "env", SourceTree.Root, _nodes.Bound, $"{variable}={value}", $"GRAFT_SQL_SCRIPTS={Settings.Scripts}",
-            "dotnet", program, "--filter-class", $"*{test}");
+            "env",
+            SourceTree.Root,
+            _nodes.Bound,
+            $"{variable}={value}",
+            $"GRAFT_SQL_SCRIPTS={Settings.Scripts}",
+            "dotnet",
+            program,
+            "--filter-class",
+            $"*{test}"
+        );
 
     // The results of the statements don't matter here, only that all nodes agree.
     private async Task ExecuteAsync(params string[] statements)
@@ -153,7 +174,10 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
             {
                 string address = _nodes.Addresses[i % _nodes.Addresses.Count];
                 using HttpResponseMessage answer = await _http.PostAsync(
-                    UrlOf(address, "db/execute?timeout=20s"), content, _nodes.Bound);
+                    UrlOf(address, "db/execute?timeout=20s"),
+                    content,
+                    _nodes.Bound
+                );
                 return;
             }
             catch (HttpRequestException)
@@ -173,11 +197,16 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
 
     private async Task<ILookup<int, (long Number, long Id)>> ReadWritesAsync()
     {
-        const string Query = "db/query?level=linearizable&max_rows=10000000&max_bytes=67108864"
+        const string Query =
+            "db/query?level=linearizable&max_rows=10000000&max_bytes=67108864"
             + "&q=SELECT%20id,client,number%20FROM%20writes";
         using JsonDocument table = JsonDocument.Parse(
-            await _http.GetStringAsync(UrlOf(_nodes.Addresses[0], Query), _nodes.Bound));
-        return table.RootElement.GetProperty("results")[0].GetProperty("values").EnumerateArray()
+            await _http.GetStringAsync(UrlOf(_nodes.Addresses[0], Query), _nodes.Bound)
+        );
+        return table
+            .RootElement.GetProperty("results")[0]
+            .GetProperty("values")
+            .EnumerateArray()
             .ToLookup(static row => row[1].GetInt32(), static row => (row[2].GetInt64(), row[0].GetInt64()));
     }
 

@@ -10,7 +10,8 @@ namespace Graft.EndToEnd.Tests;
 public sealed class RqliteClientTests : IAsyncDisposable
 {
     private readonly CancellationTokenSource _bound = CancellationTokenSource.CreateLinkedTokenSource(
-        TestContext.Current.CancellationToken);
+        TestContext.Current.CancellationToken
+    );
     private readonly List<ExampleProcess> _nodes = [];
     private readonly List<string> _addresses = [];
     private readonly string _root = Directory.CreateTempSubdirectory("graft-rqlite-").FullName;
@@ -27,9 +28,11 @@ public sealed class RqliteClientTests : IAsyncDisposable
         await _client.InstallAsync("RqliteJs", _bound.Token);
         await StartAsync();
 
-        (int code, string said) =
-            await _client.RunAsync(
-                "node", ["check.mjs", .. _addresses.Select(address => $"http://{address}")], _bound.Token);
+        (int code, string said) = await _client.RunAsync(
+            "node",
+            ["check.mjs", .. _addresses.Select(address => $"http://{address}")],
+            _bound.Token
+        );
 
         Assert.True(code == 0, said);
         Assert.Contains("All of it went.", said, StringComparison.Ordinal);
@@ -43,8 +46,11 @@ public sealed class RqliteClientTests : IAsyncDisposable
         // Rotate through the nodes, because any node accepts any request.
         foreach ((int number, (string call, string answer)) in CurlCalls.All.Index())
         {
-            string real = call.Replace("localhost:4001", _addresses[number % _addresses.Count].Replace(
-                "127.0.0.1", "localhost", StringComparison.Ordinal), StringComparison.Ordinal);
+            string real = call.Replace(
+                "localhost:4001",
+                _addresses[number % _addresses.Count].Replace("127.0.0.1", "localhost", StringComparison.Ordinal),
+                StringComparison.Ordinal
+            );
             (int code, string said) = await _client.RunAsync("bash", ["-c", real], _bound.Token);
 
             Assert.True(code == 0, $"{call}\nended with {code}: {said}");
@@ -68,8 +74,12 @@ public sealed class RqliteClientTests : IAsyncDisposable
         for (int i = 0; i < 3; i++)
         {
             string[] how = i == 0 ? ["--bootstrap"] : ["-c", _addresses[0]];
-            _nodes.Add(ExampleProcess.Start(GraftCommand.Project, ["start", "127.0.0.1:0", "--data", Path.Join(
-                _root, $"n{i}"), "--tied", "--json", .. how]));
+            _nodes.Add(
+                ExampleProcess.Start(
+                    GraftCommand.Project,
+                    ["start", "127.0.0.1:0", "--data", Path.Join(_root, $"n{i}"), "--tied", "--json", .. how]
+                )
+            );
             _addresses.Add((await _nodes[i].ReadAsync("\"address\":\"", _bound.Token)).Split('"')[0]);
         }
     }

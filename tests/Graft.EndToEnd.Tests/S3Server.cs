@@ -48,13 +48,21 @@ internal sealed class S3Server : IAsyncDisposable
             return new S3Server(process: null, $"127.0.0.1:{port}");
         }
 
-        (string? programs, string why) =
-            await CondaPackage.InstallAsync(SeaweedServer.Name, SeaweedServer.Version, cancellation);
+        (string? programs, string why) = await CondaPackage.InstallAsync(
+            SeaweedServer.Name,
+            SeaweedServer.Version,
+            cancellation
+        );
         if (programs is not null)
         {
             Say($"{SeaweedServer.Name} {SeaweedServer.Version}");
-            (Process seaweed, string address, string[] sockets) =
-                await SeaweedServer.StartAsync(programs, directory, Bucket, Key, cancellation);
+            (Process seaweed, string address, string[] sockets) = await SeaweedServer.StartAsync(
+                programs,
+                directory,
+                Bucket,
+                Key,
+                cancellation
+            );
             return new S3Server(seaweed, address) { _sockets = sockets };
         }
 
@@ -78,21 +86,30 @@ internal sealed class S3Server : IAsyncDisposable
     private static void Say(string server) =>
         TestContext.Current.TestOutputHelper?.WriteLine($"The S3 server is {server}.");
 
-    private static async Task<S3Server> StartSimpleAsync(
-        string directory, string why, CancellationToken cancellation)
+    private static async Task<S3Server> StartSimpleAsync(string directory, string why, CancellationToken cancellation)
     {
         await new NpmProject(directory).InstallAsync("S3Js", cancellation);
         string[] arguments =
         [
-            "node_modules/s3rver/bin/s3rver.js", "--directory", "data", "--address", "127.0.0.1", "--port", "0",
-            "--silent", "--configure-bucket", Bucket,
+            "node_modules/s3rver/bin/s3rver.js",
+            "--directory",
+            "data",
+            "--address",
+            "127.0.0.1",
+            "--port",
+            "0",
+            "--silent",
+            "--configure-bucket",
+            Bucket,
         ];
-        Process process = Process.Start(new ProcessStartInfo("node", arguments)
-        {
-            WorkingDirectory = directory,
-            RedirectStandardOutput = true,
-            UseShellExecute = false,
-        })!;
+        Process process = Process.Start(
+            new ProcessStartInfo("node", arguments)
+            {
+                WorkingDirectory = directory,
+                RedirectStandardOutput = true,
+                UseShellExecute = false,
+            }
+        )!;
         try
         {
             while (await process.StandardOutput.ReadLineAsync(cancellation) is { } line)

@@ -13,7 +13,9 @@ public sealed class SeatsExampleTests
         await nodes.StartAsync(3);
         string cluster = $"Host={string.Join(',', nodes.Addresses)}";
         await using var shop = ExampleProcess.Start(
-            "Seats", ["--urls", "http://127.0.0.1:0", "--ConnectionStrings:Theatre", cluster]);
+            "Seats",
+            ["--urls", "http://127.0.0.1:0", "--ConnectionStrings:Theatre", cluster]
+        );
         using var guest = new HttpClient
         {
             BaseAddress = new Uri(await shop.ReadAsync("Now listening on: ", nodes.Bound)),
@@ -38,8 +40,11 @@ public sealed class SeatsExampleTests
 
         async Task<HttpStatusCode> TakeAsync(int seat)
         {
-            using HttpResponseMessage answer =
-                await guest.PutAsync(new Uri($"/{seat}?guest=ann", UriKind.Relative), null, nodes.Bound);
+            using HttpResponseMessage answer = await guest.PutAsync(
+                new Uri($"/{seat}?guest=ann", UriKind.Relative),
+                null,
+                nodes.Bound
+            );
             return answer.StatusCode;
         }
     }

@@ -23,7 +23,12 @@ internal static class SeaweedServer
     /// <param name="key">The only access key ID, which is also the secret.</param>
     /// <param name="cancellation">Canceled when the test times out.</param>
     internal static async Task<(Process Process, string Address, string[] Sockets)> StartAsync(
-        string programs, string directory, string bucket, string key, CancellationToken cancellation)
+        string programs,
+        string directory,
+        string bucket,
+        string key,
+        CancellationToken cancellation
+    )
     {
         await File.WriteAllTextAsync(
             Path.Join(directory, "s3.json"),
@@ -34,7 +39,8 @@ internal static class SeaweedServer
               "actions": ["Read", "Write", "List"]
             }]}
             """,
-            cancellation);
+            cancellation
+        );
         Directory.CreateDirectory(Path.Join(directory, "data"));
         while (true)
         {
@@ -70,7 +76,9 @@ internal static class SeaweedServer
     private static int[] FindPorts(int count)
     {
         TcpListener[] listeners =
-            [.. Enumerable.Range(0, count).Select(static _ => new TcpListener(IPAddress.Loopback, 0))];
+        [
+            .. Enumerable.Range(0, count).Select(static _ => new TcpListener(IPAddress.Loopback, 0)),
+        ];
         try
         {
             Array.ForEach(listeners, static listener => listener.Start());
@@ -86,13 +94,29 @@ internal static class SeaweedServer
     {
         string[] arguments =
         [
-            "-logtostderr=true", "server", "-dir=data", "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
-            "-master.telemetry=false", "-master.volumeSizeLimitMB=64", "-volume.max=0", "-volume.preStopSeconds=0",
-            $"-master.port={ports[0]}", $"-master.port.grpc={ports[1]}",
-            $"-volume.port={ports[2]}", $"-volume.port.grpc={ports[3]}",
-            "-filer", $"-filer.port={ports[4]}", $"-filer.port.grpc={ports[5]}", "-filer.localSocket=filer.sock",
-            "-s3", $"-s3.port={ports[6]}", $"-s3.port.grpc={ports[7]}", "-s3.localSocket=s3.sock",
-            "-s3.port.iceberg=0", "-s3.config=s3.json",
+            "-logtostderr=true",
+            "server",
+            "-dir=data",
+            "-ip=127.0.0.1",
+            "-ip.bind=127.0.0.1",
+            "-master.telemetry=false",
+            "-master.volumeSizeLimitMB=64",
+            "-volume.max=0",
+            "-volume.preStopSeconds=0",
+            $"-master.port={ports[0]}",
+            $"-master.port.grpc={ports[1]}",
+            $"-volume.port={ports[2]}",
+            $"-volume.port.grpc={ports[3]}",
+            "-filer",
+            $"-filer.port={ports[4]}",
+            $"-filer.port.grpc={ports[5]}",
+            "-filer.localSocket=filer.sock",
+            "-s3",
+            $"-s3.port={ports[6]}",
+            $"-s3.port.grpc={ports[7]}",
+            "-s3.localSocket=s3.sock",
+            "-s3.port.iceberg=0",
+            "-s3.config=s3.json",
         ];
 
         var start = new ProcessStartInfo(Path.Join(programs, "weed"), arguments)
@@ -119,16 +143,21 @@ internal static class SeaweedServer
 
     // These paths are not configurable.
     private static string[] SocketsOf(int[] ports) =>
-    [
-        $"/tmp/seaweedfs-master-grpc-{ports[1]}.sock",
-        $"/tmp/seaweedfs-volume-grpc-{ports[3]}.sock",
-        $"/tmp/seaweedfs-filer-grpc-{ports[5]}.sock",
-        $"/tmp/seaweedfs-s3-grpc-{ports[7]}.sock",
-    ];
+        [
+            $"/tmp/seaweedfs-master-grpc-{ports[1]}.sock",
+            $"/tmp/seaweedfs-volume-grpc-{ports[3]}.sock",
+            $"/tmp/seaweedfs-filer-grpc-{ports[5]}.sock",
+            $"/tmp/seaweedfs-s3-grpc-{ports[7]}.sock",
+        ];
 
     // Returns false if the process has exited.
     private static async Task<bool> IsReadyAsync(
-        Process process, int files, int s3, string bucket, CancellationToken cancellation)
+        Process process,
+        int files,
+        int s3,
+        string bucket,
+        CancellationToken cancellation
+    )
     {
         string filer = $"http://127.0.0.1:{files}";
         using var http = new HttpClient();
@@ -140,13 +169,19 @@ internal static class SeaweedServer
                 // available.
                 using HttpResponseMessage any = await http.GetAsync(new Uri($"http://127.0.0.1:{s3}"), cancellation);
                 using var content = new StringContent("ready");
-                using HttpResponseMessage stored =
-                    await http.PutAsync(new Uri($"{filer}/ready"), content, cancellation);
+                using HttpResponseMessage stored = await http.PutAsync(
+                    new Uri($"{filer}/ready"),
+                    content,
+                    cancellation
+                );
                 if (stored.IsSuccessStatusCode)
                 {
                     // Each folder under /buckets is a bucket.
-                    using HttpResponseMessage made =
-                        await http.PostAsync(new Uri($"{filer}/buckets/{bucket}/"), content: null, cancellation);
+                    using HttpResponseMessage made = await http.PostAsync(
+                        new Uri($"{filer}/buckets/{bucket}/"),
+                        content: null,
+                        cancellation
+                    );
                     return made.IsSuccessStatusCode
                         ? true
                         : throw new InvalidOperationException($"SeaweedFS makes no bucket: {made.StatusCode}.");

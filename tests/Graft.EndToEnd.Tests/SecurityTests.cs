@@ -10,7 +10,9 @@ namespace Graft.EndToEnd.Tests;
 [Trait("Tier", "All")]
 public sealed class SecurityTests : IAsyncDisposable
 {
-    private static readonly string Secret = Convert.ToHexString(System.Security.Cryptography.RandomNumberGenerator.GetBytes(32));
+    private static readonly string Secret = Convert.ToHexString(
+        System.Security.Cryptography.RandomNumberGenerator.GetBytes(32)
+    );
 
     private readonly CancellationTokenSource _bound = HangLimit.Start();
     private readonly List<ExampleProcess> _nodes = [];
@@ -31,25 +33,72 @@ public sealed class SecurityTests : IAsyncDisposable
         await File.WriteAllTextAsync(Path.Join(_root, "password"), "correct horse\n", Bound);
         for (int i = 0; i < 3; i++)
         {
-            await StartAsync(i, "127.0.0.1:0", [.. tls, "--secret-file", SecretFile, "--cert", certificates.PathOf("node")]);
+            await StartAsync(
+                i,
+                "127.0.0.1:0",
+                [.. tls, "--secret-file", SecretFile, "--cert", certificates.PathOf("node")]
+            );
         }
 
         string peer = _addresses[1];
         string[] asRoot = [.. tls, "--user", "root", "--password-file", Path.Join(_root, "password")];
-        Assert.Contains("[auth]", (await ExpectAsync(4, ["status", "-c", peer, .. tls])).Error, StringComparison.Ordinal);
-        await ExpectAsync(0, ["user", "add", "root", "admin", "--new-password-file", Path.Join(_root, "password"), "-c", peer, .. tls, "--secret-file", SecretFile]);
-        await ExpectAsync(0, ["command", "CREATE TABLE orders(id INTEGER PRIMARY KEY, what); CREATE TABLE salaries(x); INSERT INTO orders(what) VALUES('tea')", "-c", peer, .. asRoot]);
-        await ExpectAsync(0, ["user", "add", "app", "read:orders", "write:orders", "--no-password", "-c", peer, .. asRoot]);
+        Assert.Contains(
+            "[auth]",
+            (await ExpectAsync(4, ["status", "-c", peer, .. tls])).Error,
+            StringComparison.Ordinal
+        );
+        await ExpectAsync(
+            0,
+            [
+                "user",
+                "add",
+                "root",
+                "admin",
+                "--new-password-file",
+                Path.Join(_root, "password"),
+                "-c",
+                peer,
+                .. tls,
+                "--secret-file",
+                SecretFile,
+            ]
+        );
+        await ExpectAsync(
+            0,
+            [
+                "command",
+                "CREATE TABLE orders(id INTEGER PRIMARY KEY, what); CREATE TABLE salaries(x); INSERT INTO orders(what) VALUES('tea')",
+                "-c",
+                peer,
+                .. asRoot,
+            ]
+        );
+        await ExpectAsync(
+            0,
+            ["user", "add", "app", "read:orders", "write:orders", "--no-password", "-c", peer, .. asRoot]
+        );
         string token = (await ExpectAsync(0, ["token", "create", "app", "-c", peer, .. asRoot])).Out.Trim();
         await File.WriteAllTextAsync(Path.Join(_root, "token"), token, Bound);
         string[] asApp = [.. tls, "--token-file", Path.Join(_root, "token")];
 
-        Assert.Equal("WHAT\ntea\n", (await ExpectAsync(0, ["query", "SELECT what FROM orders", "-c", _addresses[2], .. asApp])).Out);
-        Assert.Contains("app lacks the permission read:salaries", (await ExpectAsync(4, ["query", "SELECT * FROM salaries", "-c", peer, .. asApp])).Error, StringComparison.Ordinal);
-        Assert.Contains("app lacks the permission admin", (await ExpectAsync(4, ["user", "list", "-c", peer, .. asApp])).Error, StringComparison.Ordinal);
+        Assert.Equal(
+            "WHAT\ntea\n",
+            (await ExpectAsync(0, ["query", "SELECT what FROM orders", "-c", _addresses[2], .. asApp])).Out
+        );
+        Assert.Contains(
+            "app lacks the permission read:salaries",
+            (await ExpectAsync(4, ["query", "SELECT * FROM salaries", "-c", peer, .. asApp])).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "app lacks the permission admin",
+            (await ExpectAsync(4, ["user", "list", "-c", peer, .. asApp])).Error,
+            StringComparison.Ordinal
+        );
         Assert.Equal(
             "NAME  LOGIN     TOKENS  PERMISSIONS\napp   token          1  read:orders, write:orders\nroot  password       0  admin\n",
-            (await ExpectAsync(0, ["user", "list", "-c", peer, .. asRoot])).Out);
+            (await ExpectAsync(0, ["user", "list", "-c", peer, .. asRoot])).Out
+        );
 
         Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(certificates, null));
         Assert.Equal(HttpStatusCode.OK, await AskAsync(certificates, token));
@@ -78,18 +127,22 @@ public sealed class SecurityTests : IAsyncDisposable
         }
 
         await File.WriteAllTextAsync(Path.Join(_root, "password"), "correct horse\n", Bound);
-        await ExpectAsync(0, ["user", "add", "root", "admin", "--new-password-file", Path.Join(_root, "password"), "-c", all]);
+        await ExpectAsync(
+            0,
+            ["user", "add", "root", "admin", "--new-password-file", Path.Join(_root, "password"), "-c", all]
+        );
         await WriteAsync(all);
         await File.WriteAllTextAsync(SecretFile, Secret, Bound);
 
         // The change takes effect within a second.
-        while ((await GraftCommand.RunAsync("", ["query", "SELECT 1", "-c", _addresses[0]], Bound)).Code != 4)
-        {
-        }
+        while ((await GraftCommand.RunAsync("", ["query", "SELECT 1", "-c", _addresses[0]], Bound)).Code != 4) { }
 
         string[] asRoot = ["--user", "root", "--password-file", Path.Join(_root, "password")];
         await WriteAsync(all, asRoot);
-        Assert.Equal("N\n8\n", (await ExpectAsync(0, ["query", "SELECT count(*) AS n FROM t", "-c", _addresses[2], .. asRoot])).Out);
+        Assert.Equal(
+            "N\n8\n",
+            (await ExpectAsync(0, ["query", "SELECT count(*) AS n FROM t", "-c", _addresses[2], .. asRoot])).Out
+        );
     }
 
     [Fact]
@@ -125,14 +178,24 @@ public sealed class SecurityTests : IAsyncDisposable
         // All earlier connections have been reopened: no node accepts the old secret, and there is still a quorum.
         foreach (string address in _addresses)
         {
-            while ((await GraftCommand.RunAsync("", ["query", "SELECT 1", "-c", address, "--secret-file", old], Bound)).Code != 4)
-            {
-            }
+            while (
+                (
+                    await GraftCommand.RunAsync("", ["query", "SELECT 1", "-c", address, "--secret-file", old], Bound)
+                ).Code != 4
+            ) { }
         }
 
         await _nodes[2].StopAsync(Bound);
         await StartAsync(2, _addresses[2], ["--secret-file", files[2]]);
-        Assert.Equal("N\n9\n", (await ExpectAsync(0, ["query", "SELECT count(*) AS n FROM t", "-c", _addresses[2], "--secret-file", files[0]])).Out);
+        Assert.Equal(
+            "N\n9\n",
+            (
+                await ExpectAsync(
+                    0,
+                    ["query", "SELECT count(*) AS n FROM t", "-c", _addresses[2], "--secret-file", files[0]]
+                )
+            ).Out
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -146,12 +209,16 @@ public sealed class SecurityTests : IAsyncDisposable
         Directory.Delete(_root, recursive: true);
     }
 
-    private async Task WriteAsync(string peers, params string[] login) => await ExpectAsync(0, ["command", "INSERT INTO t VALUES (1)", "-c", peers, "--timeout", "20s", .. login]);
+    private async Task WriteAsync(string peers, params string[] login) =>
+        await ExpectAsync(0, ["command", "INSERT INTO t VALUES (1)", "-c", peers, "--timeout", "20s", .. login]);
 
     private async Task StartAsync(int at, string address, string[] more)
     {
         string[] how = at == 0 && _nodes.Count == 0 ? ["--bootstrap"] : ["-c", _addresses[at == 0 ? 1 : 0]];
-        ExampleProcess node = ExampleProcess.Start(GraftCommand.Project, ["start", address, "--data", Path.Join(_root, $"n{at}"), "--tied", "--json", .. how, .. more]);
+        ExampleProcess node = ExampleProcess.Start(
+            GraftCommand.Project,
+            ["start", address, "--data", Path.Join(_root, $"n{at}"), "--tied", "--json", .. how, .. more]
+        );
         if (at == _nodes.Count)
         {
             _nodes.Add(node);
@@ -168,11 +235,20 @@ public sealed class SecurityTests : IAsyncDisposable
 
     private async Task<HttpStatusCode> AskAsync(Certificates certificates, string? token)
     {
-        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
         policy.CustomTrustStore.ImportFromPemFile(certificates.AuthorityPath);
         using var client = new HttpClient(new SocketsHttpHandler { SslOptions = { CertificateChainPolicy = policy } });
-        client.DefaultRequestHeaders.Authorization = token is null ? null : new AuthenticationHeaderValue("Bearer", token);
-        using HttpResponseMessage answer = await client.GetAsync(new Uri($"https://{_addresses[0]}/db/query?q=SELECT+what+FROM+orders"), Bound);
+        client.DefaultRequestHeaders.Authorization = token is null
+            ? null
+            : new AuthenticationHeaderValue("Bearer", token);
+        using HttpResponseMessage answer = await client.GetAsync(
+            new Uri($"https://{_addresses[0]}/db/query?q=SELECT+what+FROM+orders"),
+            Bound
+        );
         return answer.StatusCode;
     }
 
@@ -181,7 +257,8 @@ public sealed class SecurityTests : IAsyncDisposable
         GraftCommand ended = await GraftCommand.RunAsync("", typed, Bound);
         Assert.True(
             ended.Code == code,
-            $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n{string.Join('\n', _nodes.Select(node => node.Said))}");
+            $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n{string.Join('\n', _nodes.Select(node => node.Said))}"
+        );
         return ended;
     }
 }

@@ -20,9 +20,12 @@ public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<Session
     private static readonly string Folder = Path.Join(SourceTree.Root, "tests", "Graft.EndToEnd.Tests", "Sessions");
 
     public static TheoryData<string> Names =>
-    [
-        .. Directory.EnumerateFiles(Folder, $"{Environment.GetEnvironmentVariable("GRAFT_SESSION") ?? "*"}.txt").Select(static file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal),
-    ];
+        [
+            .. Directory
+                .EnumerateFiles(Folder, $"{Environment.GetEnvironmentVariable("GRAFT_SESSION") ?? "*"}.txt")
+                .Select(static file => Path.GetFileNameWithoutExtension(file))
+                .Order(StringComparer.Ordinal),
+        ];
 
     // This session uses the system's library as its second SQLite version.
     private const string Upgrade = "upgrade";
@@ -39,17 +42,33 @@ public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<Session
         if (Environment.GetEnvironmentVariable("GRAFT_REWRITE") == "1")
         {
             await File.WriteAllTextAsync(
-                file, string.Concat(all.Select(static each => Show(each.Command.Text, IsAsShown(each) ? each.Command.Output : each.Real))), TestContext.Current.CancellationToken);
+                file,
+                string.Concat(
+                    all.Select(static each =>
+                        Show(each.Command.Text, IsAsShown(each) ? each.Command.Output : each.Real)
+                    )
+                ),
+                TestContext.Current.CancellationToken
+            );
         }
 
-        Assert.True(Array.TrueForAll(all, IsAsShown), string.Concat(all.Where(static each => !IsAsShown(each)).Select(static each => $"{Show(each.Command.Text, each.Real)}and not:\n{each.Command.Output}\n")));
+        Assert.True(
+            Array.TrueForAll(all, IsAsShown),
+            string.Concat(
+                all.Where(static each => !IsAsShown(each))
+                    .Select(static each => $"{Show(each.Command.Text, each.Real)}and not:\n{each.Command.Output}\n")
+            )
+        );
     }
 
-    private static bool IsAsShown((PageCommand Command, string Real) each) => PageSession.IsLike(each.Command.Output, each.Real);
+    private static bool IsAsShown((PageCommand Command, string Real) each) =>
+        PageSession.IsLike(each.Command.Output, each.Real);
 
-    private static string Show(string text, string output) => $"$ {text.Replace("\n", "\n> ", StringComparison.Ordinal)}\n{output}";
+    private static string Show(string text, string output) =>
+        $"$ {text.Replace("\n", "\n> ", StringComparison.Ordinal)}\n{output}";
 
-    private static string WithEnd(string output) => output.Length == 0 || output.EndsWith('\n') ? output : $"{output}\n";
+    private static string WithEnd(string output) =>
+        output.Length == 0 || output.EndsWith('\n') ? output : $"{output}\n";
 
     /// <summary>
     /// Runs three sessions at a time. A session mostly starts processes, which keeps one core busy, and sometimes waits
@@ -61,7 +80,10 @@ public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<Session
         private readonly SemaphoreSlim _turns = new(3);
         private readonly Dictionary<string, Task<(PageCommand, string)[]>> _all;
 
-        public Runs() => _all = Names.Where(static name => name.Data != Upgrade || HasOtherSqlite).ToDictionary(static name => name.Data, name => RunAsync(name.Data), StringComparer.Ordinal);
+        public Runs() =>
+            _all = Names
+                .Where(static name => name.Data != Upgrade || HasOtherSqlite)
+                .ToDictionary(static name => name.Data, name => RunAsync(name.Data), StringComparer.Ordinal);
 
         public void Dispose()
         {
@@ -76,11 +98,27 @@ public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<Session
             await _turns.WaitAsync(_bound.Token);
             try
             {
-                PageCommand[] commands = [.. PageCommand.Of(new MarkdownBlock("console", "", await File.ReadAllTextAsync(Path.Join(Folder, $"{name}.txt"), _bound.Token)))];
+                PageCommand[] commands =
+                [
+                    .. PageCommand.Of(
+                        new MarkdownBlock(
+                            "console",
+                            "",
+                            await File.ReadAllTextAsync(Path.Join(Folder, $"{name}.txt"), _bound.Token)
+                        )
+                    ),
+                ];
                 using var session = new PageSession();
                 Array.ForEach(commands, session.Type);
-                return [.. commands.Zip(await session.RunAsync(_bound.Token), (command, outcome) =>
-                    (command, $"{WithEnd(outcome.Output.Replace(session.Root, Home, StringComparison.Ordinal))}{(outcome.Status == 0 || command.Text.StartsWith('#') ? "" : $"[{outcome.Status}]\n")}"))];
+                return
+                [
+                    .. commands.Zip(await session.RunAsync(_bound.Token), (command, outcome) =>
+                        (
+                            command,
+                            $"{WithEnd(outcome.Output.Replace(session.Root, Home, StringComparison.Ordinal))}{(outcome.Status == 0 || command.Text.StartsWith('#') ? "" : $"[{outcome.Status}]\n")}"
+                        )
+                    ),
+                ];
             }
             finally
             {

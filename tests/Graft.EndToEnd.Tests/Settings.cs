@@ -26,8 +26,11 @@ internal static class Settings
     /// <summary>The number of random scripts used to compare releases.</summary>
     internal static int Scripts => Number("GRAFT_SQL_SCRIPTS", 200);
 
-    internal static TimeSpan ChaosDurationOr(int seconds) => TimeSpan.FromSeconds(Number("GRAFT_CHAOS_SECONDS", seconds));
+    internal static TimeSpan ChaosDurationOr(int seconds) =>
+        TimeSpan.FromSeconds(Number("GRAFT_CHAOS_SECONDS", seconds));
 
     private static int Number(string variable, int otherwise) =>
-        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : otherwise;
+        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
+            ? int.Parse(text, CultureInfo.InvariantCulture)
+            : otherwise;
 }

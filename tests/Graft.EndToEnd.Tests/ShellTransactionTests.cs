@@ -36,13 +36,15 @@ public sealed class ShellTransactionTests : IAsyncDisposable
             SELECT x AS last FROM kept;
             """,
             ["sql", "-c", _addresses[0]],
-            _bound.Token);
+            _bound.Token
+        );
 
         const string Imported = "1 row imported into";
         Assert.Equal(
             $"CREATE TABLE made(x);\n{Imported} made in 1 request\n{Imported} new in 1 request\nBOTH\n   2\n"
-            + $"{Imported} kept in 1 request\nLAST\n   1\n",
-            run.Out);
+                + $"{Imported} kept in 1 request\nLAST\n   1\n",
+            run.Out
+        );
         Assert.Contains("a transaction has begun", run.Error, StringComparison.Ordinal);
     }
 
@@ -54,7 +56,8 @@ public sealed class ShellTransactionTests : IAsyncDisposable
         await File.WriteAllLinesAsync(
             Path.Join(_root, "long.csv"),
             ["x", .. Enumerable.Range(1, 2001).Select(static x => $"{x}"), "1"],
-            _bound.Token);
+            _bound.Token
+        );
 
         GraftCommand run = await GraftCommand.RunAsync(
             $"""
@@ -68,7 +71,8 @@ public sealed class ShellTransactionTests : IAsyncDisposable
             COMMIT;
             """,
             ["sql", "-c", _addresses[0]],
-            _bound.Token);
+            _bound.Token
+        );
 
         Assert.Equal("N\n0\n   N\n2000\n", run.Out);
         Assert.Contains("line 4: UNIQUE constraint failed: t.x", run.Error, StringComparison.Ordinal);
@@ -80,7 +84,8 @@ public sealed class ShellTransactionTests : IAsyncDisposable
     public async Task The_loss_of_a_transactions_node_is_reported()
     {
         await StartAsync(3);
-        string kill = $"for a in {string.Join(' ', _addresses)}; do "
+        string kill =
+            $"for a in {string.Join(' ', _addresses)}; do "
             + "[ \"$(curl -s \"http://$a/status?key=store.transactions.open\")\" = 1 ] "
             + "&& kill -9 $(curl -s \"http://$a/status?key=os.pid\"); done; true";
 
@@ -95,7 +100,8 @@ public sealed class ShellTransactionTests : IAsyncDisposable
             SELECT 3 AS c;
             """,
             ["sql", "-c", string.Join(',', _addresses), "--timeout", "15s"],
-            _bound.Token);
+            _bound.Token
+        );
 
         Assert.Equal("A\n1\nC\n3\n", run.Out);
         Assert.Contains("the transaction can't be reached", run.Error, StringComparison.Ordinal);
@@ -120,7 +126,8 @@ public sealed class ShellTransactionTests : IAsyncDisposable
             string[] how = i == 0 ? ["--bootstrap"] : ["-c", _addresses[0]];
             ExampleProcess node = ExampleProcess.Start(
                 GraftCommand.Project,
-                ["start", "127.0.0.1:0", "--data", Path.Join(_root, $"n{i}"), "--tied", "--json", .. how]);
+                ["start", "127.0.0.1:0", "--data", Path.Join(_root, $"n{i}"), "--tied", "--json", .. how]
+            );
             _nodes.Add(node);
             _addresses.Add((await node.ReadAsync("\"address\":\"", _bound.Token)).Split('"')[0]);
         }

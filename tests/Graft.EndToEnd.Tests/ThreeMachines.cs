@@ -55,20 +55,25 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
 
     /// <summary>Returns the lines of each command block in a page of docs/operations.</summary>
     internal static async Task<(string Before, string[] Lines)[]> ReadAsync(string page) =>
-    [
-        .. from block in MarkdownBlock.Of(await File.ReadAllTextAsync(
-               Path.Join(SourceTree.Root, "docs", "operations", page), TestContext.Current.CancellationToken))
-           where block.Language is "sh" or "console"
-           let lines = block.Text.TrimEnd('\n').Split('\n')
-           select (block.Before, (string[])[.. lines.Select(static line => line.TrimStart('$', ' '))]),
-    ];
+        [
+            .. from block in MarkdownBlock.Of(
+                await File.ReadAllTextAsync(
+                    Path.Join(SourceTree.Root, "docs", "operations", page),
+                    TestContext.Current.CancellationToken
+                )
+            )
+            where block.Language is "sh" or "console"
+            let lines = block.Text.TrimEnd('\n').Split('\n')
+            select (block.Before, (string[])[.. lines.Select(static line => line.TrimStart('$', ' '))]),
+        ];
 
     /// <summary>Follows the page from the step that creates the secret, skipping the package installation.</summary>
     internal async Task BuildAsync()
     {
         (string Before, string[] Lines)[] blocks = await ReadAsync("three-machines.md");
-        int secret = Array.FindIndex(
-            blocks, static block => block.Lines[0].StartsWith("graft init ", StringComparison.Ordinal));
+        int secret = Array.FindIndex(blocks, static block =>
+            block.Lines[0].StartsWith("graft init ", StringComparison.Ordinal)
+        );
         Assert.Equal(1, secret);
         foreach ((string before, string[] lines) in blocks[secret..])
         {
@@ -169,17 +174,24 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
     {
         string unit = await File.ReadAllTextAsync(Path.Join(SourceTree.Root, "deploy", "graft.service"), Bound);
         Dictionary<string, string> settings = (await File.ReadAllLinesAsync(PathOn(machine, ServiceSettings), Bound))
-            .Select(static line => line.Split('=', 2)).ToDictionary(static pair => pair[0], static pair => pair[1]);
-        string command = Assert.Single(
-            unit.Split('\n'), static line => line.StartsWith("ExecStart=", StringComparison.Ordinal));
+            .Select(static line => line.Split('=', 2))
+            .ToDictionary(static pair => pair[0], static pair => pair[1]);
+        string command = Assert.Single(unit.Split('\n'), static line =>
+            line.StartsWith("ExecStart=", StringComparison.Ordinal)
+        );
 
         // systemd drops an unset variable.
-        IEnumerable<string> words = command.Split(' ').Skip(1)
+        IEnumerable<string> words = command
+            .Split(' ')
+            .Skip(1)
             .Select(word => word.StartsWith('$') ? settings.GetValueOrDefault(word[1..], "") : word)
             .Where(static word => word.Length > 0)
             .Select(word => Here(machine, word));
         return ExampleProcess.Start(
-            GraftCommand.Project, [.. words, "--tied"], ("GRAFT_CONFIG", PathOn(machine, "/etc/graft/graft.yml")));
+            GraftCommand.Project,
+            [.. words, "--tied"],
+            ("GRAFT_CONFIG", PathOn(machine, "/etc/graft/graft.yml"))
+        );
     }
 
     private async Task<(int Code, string Said)> RunAsync(int machine, string line)
@@ -232,7 +244,8 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
                 string text = File.ReadAllText(file);
                 File.WriteAllText(
                     PathOn(machine, $"/etc/graft/{Path.GetFileName(file)}"),
-                    text.Replace(PathOn(0, ""), PathOn(machine, ""), StringComparison.Ordinal));
+                    text.Replace(PathOn(0, ""), PathOn(machine, ""), StringComparison.Ordinal)
+                );
             }
         }
     }
@@ -246,7 +259,8 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         return here.Replace(
             "graft user add root admin",
             $"graft user add root admin --new-password-file {_root}/password",
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     private string PathOn(int machine, string path) => $"{_root}/m{machine + 1}{path}";
@@ -255,7 +269,10 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
     private static partial Regex OwnPath();
 
     [GeneratedRegex(
-        @"10\.0\.0\.(?<machine>[1-3]):8080", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
+        @"10\.0\.0\.(?<machine>[1-3]):8080",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Address();
 
     [GeneratedRegex(@"10\.0\.0\.[1-3]", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]

@@ -25,14 +25,20 @@ public sealed class TimeZoneTests : IAsyncDisposable
         GraftCommand changed = await _nodes.ExpectAsync(0, ["configuration", "set", "time-zone=Asia/Kolkata", .. peer]);
 
         Assert.StartsWith(
-            "time zone: Asia/Kolkata, now UTC+05:30 (before: Europe/Berlin)\n", changed.Out, StringComparison.Ordinal);
+            "time zone: Asia/Kolkata, now UTC+05:30 (before: Europe/Berlin)\n",
+            changed.Out,
+            StringComparison.Ordinal
+        );
         await ExpectEverywhereAsync($"SELECT at || ' ' || {Noon} FROM t", "14:00 17:30");
         GraftCommand status = await _nodes.ExpectAsync(0, ["status", .. peer]);
         Assert.Contains("time zone Asia/Kolkata", status.Out, StringComparison.Ordinal);
 
         // Restore converts a SQL file into a database outside the cluster.
         await File.WriteAllTextAsync(
-            _nodes.PathOf("seed.sql"), $"CREATE TABLE s(at); INSERT INTO s VALUES ({Noon});", _nodes.Bound);
+            _nodes.PathOf("seed.sql"),
+            $"CREATE TABLE s(at); INSERT INTO s VALUES ({Noon});",
+            _nodes.Bound
+        );
         await _nodes.ExpectAsync(0, ["restore", "seed.sql", "--yes", "--no-safety-copy", .. peer]);
         await ExpectEverywhereAsync($"SELECT at || ' ' || {Noon} FROM s", "17:30 17:30");
     }

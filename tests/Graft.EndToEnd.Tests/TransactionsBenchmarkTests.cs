@@ -16,7 +16,12 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
     public async Task Transactions_are_compared_with_those_on_a_local_file()
     {
         double[] figures = await MeasureAsync(
-            ["--rows", "1", "--clients", "4"], "perSecond", "firstTries", "conflictsPerSecond", "perSecond");
+            ["--rows", "1", "--clients", "4"],
+            "perSecond",
+            "firstTries",
+            "conflictsPerSecond",
+            "perSecond"
+        );
 
         // All clients update the same row, so some transactions need a retry.
         Assert.True(figures[1] < 1, _benchmark!.Said);
@@ -27,7 +32,11 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
     {
         double[] figures = await MeasureAsync(
             ["--insert", "--writers", "1", "--clients", "4", "--pause", "0"],
-            "perSecond", "firstTries", "alone", "beside");
+            "perSecond",
+            "firstTries",
+            "alone",
+            "beside"
+        );
 
         Assert.InRange(figures[1], double.Epsilon, 1);
     }
@@ -52,7 +61,8 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
             string duration = seconds.ToString(CultureInfo.InvariantCulture);
             _benchmark = ExampleProcess.Start(
                 "Graft.Bench",
-                ["transactions", "--dir", _root, "--seconds", duration, "--rounds", "1", "--json", .. options]);
+                ["transactions", "--dir", _root, "--seconds", duration, "--rounds", "1", "--json", .. options]
+            );
             double[] figures = new double[properties.Length];
             for (int i = 0; i < figures.Length; i++)
             {
@@ -70,8 +80,11 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
         }
     }
 
-    private async Task<double> NumberAsync(string property) => double.Parse(
-        (await _benchmark!.ReadAsync($"\"{property}\": ", _bound.Token)).TrimEnd(','), CultureInfo.InvariantCulture);
+    private async Task<double> NumberAsync(string property) =>
+        double.Parse(
+            (await _benchmark!.ReadAsync($"\"{property}\": ", _bound.Token)).TrimEnd(','),
+            CultureInfo.InvariantCulture
+        );
 
     private async Task AssertEndedAsync()
     {

@@ -20,7 +20,12 @@ public sealed partial class TutorialTests
         using var session = new PageSession
         {
             // The repository is already built, and other tests use its output. No build server may outlive the test.
-            Environment = { ["BuildProjectReferences"] = "false", ["MSBUILDDISABLENODEREUSE"] = "1", ["UseSharedCompilation"] = "false" },
+            Environment =
+            {
+                ["BuildProjectReferences"] = "false",
+                ["MSBUILDDISABLENODEREUSE"] = "1",
+                ["UseSharedCompilation"] = "false",
+            },
         };
 
         // Building the packages takes a minute and PackageTests covers it, so use project references here.
@@ -51,7 +56,11 @@ public sealed partial class TutorialTests
         }
     }
 
-    [GeneratedRegex(@"\badd package (?<name>Graft[\w.]*)", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
+    [GeneratedRegex(
+        @"\badd package (?<name>Graft[\w.]*)",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Package();
 
     [GeneratedRegex(@"`(?<file>[\w.]+)`:$", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]

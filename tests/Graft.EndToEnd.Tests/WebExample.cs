@@ -24,9 +24,17 @@ internal sealed class WebExample(ExampleProcess process, string node, HttpClient
     /// <param name="condition">A conditional header and its value.</param>
     /// <param name="cancellation">Canceled when the test times out.</param>
     internal async Task<(string Answer, string? Version)> AskAsync(
-        HttpMethod method, string path, string? body, (string Name, string Value)? condition, CancellationToken cancellation)
+        HttpMethod method,
+        string path,
+        string? body,
+        (string Name, string Value)? condition,
+        CancellationToken cancellation
+    )
     {
-        using var request = new HttpRequestMessage(method, new Uri(path, UriKind.Relative)) { Content = body is null ? null : new StringContent(body) };
+        using var request = new HttpRequestMessage(method, new Uri(path, UriKind.Relative))
+        {
+            Content = body is null ? null : new StringContent(body),
+        };
         if (condition is { } header)
         {
             request.Headers.TryAddWithoutValidation(header.Name, header.Value);

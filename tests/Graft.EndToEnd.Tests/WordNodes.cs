@@ -51,9 +51,15 @@ internal sealed class WordNodes : IAsyncDisposable
         var process = ExampleProcess.Start(
             "Words",
             [
-                "--urls", "http://127.0.0.1:0", "--Graft:Listen", "127.0.0.1:0",
-                "--Graft:DataDirectory", Path.Join(_root, $"{node}"), .. join,
-            ]);
+                "--urls",
+                "http://127.0.0.1:0",
+                "--Graft:Listen",
+                "127.0.0.1:0",
+                "--Graft:DataDirectory",
+                Path.Join(_root, $"{node}"),
+                .. join,
+            ]
+        );
         _processes.Add(process);
         string[] said = await process.ReadAllAsync(["listens on ", "Now listening on: "], cancellation);
         Addresses.Add(said[0].TrimEnd('.'));

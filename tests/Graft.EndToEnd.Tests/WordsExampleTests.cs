@@ -40,7 +40,10 @@ public sealed class WordsExampleTests : IDisposable
         using var watcher = new GraftGrpcClient(new GraftGrpcClientOptions { Addresses = { nodes.Served[1] } });
 
         Task<(int Code, string Said)> run = program.RunAsync(
-            "node", ["check.mjs", proto, .. nodes.Served.Select(static node => node.Authority)], Bound);
+            "node",
+            ["check.mjs", proto, .. nodes.Served.Select(static node => node.Authority)],
+            Bound
+        );
         while (!run.IsCompleted && await CountAsync(watcher) < 60)
         {
             await Task.Delay(10, Bound);
@@ -70,7 +73,9 @@ public sealed class WordsExampleTests : IDisposable
     private async Task<string> SayAsync(string[] words, WordNodes nodes)
     {
         await using var caller = ExampleProcess.Start(
-            "Words", ["say", .. words, .. nodes.Served.Select(static node => node.OriginalString)]);
+            "Words",
+            ["say", .. words, .. nodes.Served.Select(static node => node.OriginalString)]
+        );
         return await caller.AssertEndedAsync(0, Bound);
     }
 }

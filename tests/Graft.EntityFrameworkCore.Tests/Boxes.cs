@@ -45,11 +45,13 @@ internal sealed class Colored : Migration
 {
     internal const string Id = "20260101000000_Colored";
 
-    protected override void Up(MigrationBuilder migrationBuilder) => migrationBuilder.Sql(
-        """
-        CREATE TABLE Boxes(Id INTEGER PRIMARY KEY);
-        CREATE TABLE Things(Id INTEGER PRIMARY KEY, Name TEXT, Color TEXT);
-        """);
+    protected override void Up(MigrationBuilder migrationBuilder) =>
+        migrationBuilder.Sql(
+            """
+            CREATE TABLE Boxes(Id INTEGER PRIMARY KEY);
+            CREATE TABLE Things(Id INTEGER PRIMARY KEY, Name TEXT, Color TEXT);
+            """
+        );
 
     protected override void BuildTargetModel(ModelBuilder modelBuilder) => Boxes.Build(modelBuilder, 1);
 }
@@ -73,7 +75,15 @@ internal sealed class Boxed : Migration
     {
         migrationBuilder.AddColumn<int>("BoxId", "Things", "INTEGER", nullable: false, defaultValue: 1);
         migrationBuilder.AddForeignKey(
-            "FK_Things_Boxes", "Things", "BoxId", "Boxes", null, null, "Id", onDelete: ReferentialAction.Cascade);
+            "FK_Things_Boxes",
+            "Things",
+            "BoxId",
+            "Boxes",
+            null,
+            null,
+            "Id",
+            onDelete: ReferentialAction.Cascade
+        );
     }
 
     protected override void BuildTargetModel(ModelBuilder modelBuilder) => Boxes.Build(modelBuilder, 3);

@@ -17,7 +17,8 @@ public sealed class DatabaseTests(SharedServer server)
         await shop.SaveChangesAsync(Cancellation);
         await shop.Database.ExecuteSqlAsync(
             $"CREATE VIEW names AS SELECT Name FROM Customers; CREATE VIRTUAL TABLE texts USING fts5(body)",
-            Cancellation);
+            Cancellation
+        );
 
         Assert.False(await shop.Database.EnsureCreatedAsync(Cancellation));
         Assert.True(await shop.Database.EnsureDeletedAsync(Cancellation));
@@ -34,8 +35,9 @@ public sealed class DatabaseTests(SharedServer server)
         Shop[] shops = [.. Enumerable.Range(0, 4).Select(_ => server.OpenShop())];
         await shops[0].Database.EnsureDeletedAsync(Cancellation);
 
-        bool[] created =
-            await Task.WhenAll(shops.Select(static shop => shop.Database.EnsureCreatedAsync(Cancellation)));
+        bool[] created = await Task.WhenAll(
+            shops.Select(static shop => shop.Database.EnsureCreatedAsync(Cancellation))
+        );
 
         Assert.Single(created, static each => each);
         Assert.Equal(0, await shops[0].Customers.CountAsync(Cancellation));
@@ -61,8 +63,7 @@ public sealed class DatabaseTests(SharedServer server)
     {
         using var file = new Microsoft.Data.Sqlite.SqliteConnection("Data Source=:memory:");
 
-        ArgumentException thrown = Assert.Throws<ArgumentException>(
-            () => new DbContextOptionsBuilder().UseGraft(file));
+        ArgumentException thrown = Assert.Throws<ArgumentException>(() => new DbContextOptionsBuilder().UseGraft(file));
 
         Assert.Contains("GraftConnection", thrown.Message, StringComparison.Ordinal);
     }

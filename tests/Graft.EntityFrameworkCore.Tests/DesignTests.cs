@@ -11,8 +11,8 @@ namespace Graft.EntityFrameworkCore.Tests;
 /// <summary>Tests the design-time services that <c>dotnet ef</c> calls.</summary>
 public sealed class DesignTests(SharedServer server)
 {
-    private static DesignTimeServicesBuilder Builder => new(
-        typeof(DesignTests).Assembly, typeof(DesignTests).Assembly, new OperationReporter(null), []);
+    private static DesignTimeServicesBuilder Builder =>
+        new(typeof(DesignTests).Assembly, typeof(DesignTests).Assembly, new OperationReporter(null), []);
 
     [Fact]
     public void Scaffolding_reads_the_tables_of_the_cluster()
@@ -25,11 +25,14 @@ public sealed class DesignTests(SharedServer server)
         using ServiceProvider services = (ServiceProvider)Builder.Build("Graft.EntityFrameworkCore");
         using IServiceScope scope = services.CreateScope();
 
-        ScaffoldedModel model = scope.ServiceProvider.GetRequiredService<IReverseEngineerScaffolder>().ScaffoldModel(
-            server.ConnectionString,
-            new DatabaseModelFactoryOptions(),
-            new ModelReverseEngineerOptions(),
-            new ModelCodeGenerationOptions { ModelNamespace = "Scaffolded", ContextName = "ShopContext" });
+        ScaffoldedModel model = scope
+            .ServiceProvider.GetRequiredService<IReverseEngineerScaffolder>()
+            .ScaffoldModel(
+                server.ConnectionString,
+                new DatabaseModelFactoryOptions(),
+                new ModelReverseEngineerOptions(),
+                new ModelCodeGenerationOptions { ModelNamespace = "Scaffolded", ContextName = "ShopContext" }
+            );
 
         Assert.Contains($"UseGraft(\"{server.ConnectionString}\")", model.ContextFile.Code, StringComparison.Ordinal);
         Assert.Contains("UseCollation(\"NOCASE\")", model.ContextFile.Code, StringComparison.Ordinal);
@@ -46,14 +49,16 @@ public sealed class DesignTests(SharedServer server)
         using ServiceProvider services = (ServiceProvider)Builder.Build(shop);
         using IServiceScope scope = services.CreateScope();
 
-        ScaffoldedMigration migration = scope.ServiceProvider.GetRequiredService<IMigrationsScaffolder>()
+        ScaffoldedMigration migration = scope
+            .ServiceProvider.GetRequiredService<IMigrationsScaffolder>()
             .ScaffoldMigration("First", "Shops");
-        IReadOnlyCollection<ScaffoldedFile> compiled = scope.ServiceProvider
-            .GetRequiredService<ICompiledModelCodeGeneratorSelector>()
+        IReadOnlyCollection<ScaffoldedFile> compiled = scope
+            .ServiceProvider.GetRequiredService<ICompiledModelCodeGeneratorSelector>()
             .Select(new CompiledModelCodeGenerationOptions { Language = "C#" })
             .GenerateModel(
                 shop.GetService<IDesignTimeModel>().Model,
-                new CompiledModelCodeGenerationOptions { ModelNamespace = "Compiled", ContextType = typeof(Shop) });
+                new CompiledModelCodeGenerationOptions { ModelNamespace = "Compiled", ContextType = typeof(Shop) }
+            );
 
         Assert.Contains("name: \"Customers\"", migration.MigrationCode, StringComparison.Ordinal);
         Assert.Contains("Sqlite:Autoincrement", migration.MigrationCode, StringComparison.Ordinal);

@@ -64,7 +64,8 @@ internal sealed class Tables : Migration
                 Name = table.Column<string>("TEXT", nullable: false),
                 Born = table.Column<int>("INTEGER", nullable: true),
             },
-            constraints: static table => table.PrimaryKey("PK_Authors", static row => row.Id));
+            constraints: static table => table.PrimaryKey("PK_Authors", static row => row.Id)
+        );
         migrationBuilder.CreateTable(
             "Books",
             static table => new
@@ -76,8 +77,14 @@ internal sealed class Tables : Migration
             {
                 table.PrimaryKey("PK_Books", static row => row.Id);
                 table.ForeignKey(
-                    "FK_Books", static row => row.AuthorId, "Authors", "Id", onDelete: ReferentialAction.Cascade);
-            });
+                    "FK_Books",
+                    static row => row.AuthorId,
+                    "Authors",
+                    "Id",
+                    onDelete: ReferentialAction.Cascade
+                );
+            }
+        );
     }
 
     protected override void Down(MigrationBuilder migrationBuilder)
@@ -116,10 +123,25 @@ internal sealed class Altered : Migration
     {
         migrationBuilder.AddCheckConstraint("named", "Authors", "length(Name) > 0");
         migrationBuilder.AlterColumn<int>(
-            "Born", "Authors", "INTEGER", nullable: false, defaultValue: 1900, oldType: "INTEGER", oldNullable: true);
+            "Born",
+            "Authors",
+            "INTEGER",
+            nullable: false,
+            defaultValue: 1900,
+            oldType: "INTEGER",
+            oldNullable: true
+        );
         migrationBuilder.AddColumn<int>("EditorId", "Books", "INTEGER", nullable: true);
         migrationBuilder.AddForeignKey(
-            "FK_Books_Editor", "Books", "EditorId", "Authors", null, null, "Id", onDelete: ReferentialAction.SetNull);
+            "FK_Books_Editor",
+            "Books",
+            "EditorId",
+            "Authors",
+            null,
+            null,
+            "Id",
+            onDelete: ReferentialAction.SetNull
+        );
     }
 
     protected override void Down(MigrationBuilder migrationBuilder)
@@ -128,7 +150,13 @@ internal sealed class Altered : Migration
         migrationBuilder.DropColumn("EditorId", "Books");
         migrationBuilder.DropCheckConstraint("named", "Authors");
         migrationBuilder.AlterColumn<int>(
-            "Born", "Authors", "INTEGER", nullable: true, oldType: "INTEGER", oldNullable: false);
+            "Born",
+            "Authors",
+            "INTEGER",
+            nullable: true,
+            oldType: "INTEGER",
+            oldNullable: false
+        );
     }
 
     protected override void BuildTargetModel(ModelBuilder modelBuilder) => Library.Build(modelBuilder, 3);

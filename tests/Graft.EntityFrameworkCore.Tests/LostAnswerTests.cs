@@ -28,7 +28,8 @@ public sealed class LostAnswerTests : IAsyncLifetime
                     options.Advertised = new NodeAddress("127.0.0.1", _relay.Port);
                 },
             },
-            Cancellation);
+            Cancellation
+        );
     }
 
     public async ValueTask DisposeAsync()

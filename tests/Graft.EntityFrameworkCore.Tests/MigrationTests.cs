@@ -18,14 +18,17 @@ public sealed class MigrationTests(SharedServer server)
         await library.Database.EnsureDeletedAsync(Cancellation);
         await library.Database.MigrateAsync(Tables.Id, Cancellation);
         await library.Database.ExecuteSqlAsync(
-            $"INSERT INTO Authors VALUES (1, 'ann', NULL); INSERT INTO Books VALUES (1, 1), (2, 1)", Cancellation);
+            $"INSERT INTO Authors VALUES (1, 'ann', NULL); INSERT INTO Books VALUES (1, 1), (2, 1)",
+            Cancellation
+        );
 
         await library.Database.MigrateAsync(Anew.Id, Cancellation);
 
         Assert.Equal(2, await CountAsync(library, "SELECT count(*) AS Value FROM Books"));
         Assert.Equal([Tables.Id, Anew.Id], await library.Database.GetAppliedMigrationsAsync(Cancellation));
-        await Assert.ThrowsAsync<GraftSqlException>(
-            () => library.Database.ExecuteSqlAsync($"INSERT INTO Authors (Id, Name) VALUES (2, 'ann')", Cancellation));
+        await Assert.ThrowsAsync<GraftSqlException>(() =>
+            library.Database.ExecuteSqlAsync($"INSERT INTO Authors (Id, Name) VALUES (2, 'ann')", Cancellation)
+        );
         Assert.Equal(0, await CountAsync(library, "SELECT count(*) AS Value FROM __EFMigrationsLock"));
     }
 
@@ -40,25 +43,32 @@ public sealed class MigrationTests(SharedServer server)
             INSERT INTO Authors (Id, Name, Born) VALUES (1, 'ann', NULL), (2, 'bob', 1950);
             INSERT INTO Books VALUES (1, 1);
             """,
-            Cancellation);
+            Cancellation
+        );
         string script = library.GetService<IMigrator>().GenerateScript(Anew.Id, Altered.Id);
 
         await library.Database.MigrateAsync(Cancellation);
 
         Assert.DoesNotContain("ef_temp", script, StringComparison.Ordinal);
         Assert.Equal(1900, await CountAsync(library, "SELECT Born AS Value FROM Authors WHERE Id = 1"));
-        foreach (string refused in (string[])
-            [
-                "INSERT INTO Authors (Name, Born) VALUES ('', 1)", "INSERT INTO Authors (Name) VALUES ('cid')",
-                "UPDATE Books SET EditorId = 7",
-            ])
+        foreach (
+            string refused in (string[])
+                [
+                    "INSERT INTO Authors (Name, Born) VALUES ('', 1)",
+                    "INSERT INTO Authors (Name) VALUES ('cid')",
+                    "UPDATE Books SET EditorId = 7",
+                ]
+        )
         {
-            await Assert.ThrowsAsync<GraftSqlException>(
-                () => library.Database.ExecuteSqlRawAsync(refused, Cancellation));
+            await Assert.ThrowsAsync<GraftSqlException>(() =>
+                library.Database.ExecuteSqlRawAsync(refused, Cancellation)
+            );
         }
 
         await library.Database.ExecuteSqlAsync(
-            $"UPDATE Books SET EditorId = 2; DELETE FROM Authors WHERE Id = 2", Cancellation);
+            $"UPDATE Books SET EditorId = 2; DELETE FROM Authors WHERE Id = 2",
+            Cancellation
+        );
         Assert.Equal(1, await CountAsync(library, "SELECT count(*) AS Value FROM Books WHERE EditorId IS NULL"));
 
         await library.Database.MigrateAsync("0", Cancellation);
@@ -76,7 +86,8 @@ public sealed class MigrationTests(SharedServer server)
             INSERT INTO Boxes VALUES (1); INSERT INTO Things VALUES (1, 'cup', 'red'), (2, 'jug', 'blue');
             CREATE INDEX own ON Things(lower(Name));
             """,
-            Cancellation);
+            Cancellation
+        );
         string script = boxes.GetService<IMigrator>().GenerateScript(Colored.Id, Boxed.Id);
 
         await boxes.Database.MigrateAsync(Cancellation);
@@ -84,8 +95,9 @@ public sealed class MigrationTests(SharedServer server)
         Assert.DoesNotContain("ef_temp", script, StringComparison.Ordinal);
         Assert.Equal(3, await CountAsync(boxes, "SELECT count(*) AS Value FROM pragma_table_info('Things')"));
         Assert.Equal(1, await CountAsync(boxes, "SELECT count(*) AS Value FROM sqlite_master WHERE name = 'own'"));
-        await Assert.ThrowsAsync<GraftSqlException>(
-            () => boxes.Database.ExecuteSqlAsync($"INSERT INTO Things VALUES (3, 'pot', 7)", Cancellation));
+        await Assert.ThrowsAsync<GraftSqlException>(() =>
+            boxes.Database.ExecuteSqlAsync($"INSERT INTO Things VALUES (3, 'pot', 7)", Cancellation)
+        );
         await boxes.Database.ExecuteSqlAsync($"DELETE FROM Boxes", Cancellation);
         Assert.Equal(0, await CountAsync(boxes, "SELECT count(*) AS Value FROM Things"));
     }
@@ -98,8 +110,9 @@ public sealed class MigrationTests(SharedServer server)
         migration.DropColumn("Color", "Things");
         migration.Sql("INSERT INTO Colors SELECT Color FROM Things;");
 
-        IReadOnlyList<MigrationCommand> commands = boxes.GetService<IMigrationsSqlGenerator>().Generate(
-            migration.Operations, boxes.GetService<IDesignTimeModel>().Model);
+        IReadOnlyList<MigrationCommand> commands = boxes
+            .GetService<IMigrationsSqlGenerator>()
+            .Generate(migration.Operations, boxes.GetService<IDesignTimeModel>().Model);
 
         string sql = string.Concat(commands.Select(static command => command.CommandText));
         Assert.DoesNotContain("DROP COLUMN", sql, StringComparison.Ordinal);
@@ -116,8 +129,10 @@ public sealed class MigrationTests(SharedServer server)
         GraftSqlException thrown = Assert.Throws<GraftSqlException>(() => ruin.Database.Migrate());
 
         Assert.Contains("no such table: missing", thrown.Message, StringComparison.Ordinal);
-        Assert.Equal(0, ruin.Database.SqlQuery<int>(
-            $"SELECT count(*) AS Value FROM sqlite_master WHERE name = 'half'").Single());
+        Assert.Equal(
+            0,
+            ruin.Database.SqlQuery<int>($"SELECT count(*) AS Value FROM sqlite_master WHERE name = 'half'").Single()
+        );
         Assert.Equal(0, ruin.Database.SqlQuery<int>($"SELECT count(*) AS Value FROM __EFMigrationsLock").Single());
     }
 
@@ -134,7 +149,9 @@ public sealed class MigrationTests(SharedServer server)
 
         // Simulate a lock that has not been renewed for that long.
         await library.Database.ExecuteSqlAsync(
-            $"UPDATE __EFMigrationsLock SET Timestamp = datetime(Timestamp, '-32 seconds')", Cancellation);
+            $"UPDATE __EFMigrationsLock SET Timestamp = datetime(Timestamp, '-32 seconds')",
+            Cancellation
+        );
         string? taken = await MigrationLock.TryTakeAsync(other, Cancellation);
 
         Assert.NotNull(taken);

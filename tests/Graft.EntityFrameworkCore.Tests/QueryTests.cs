@@ -13,13 +13,23 @@ public sealed class QueryTests(SharedServer server)
     public async Task Queries_filter_group_and_join()
     {
         await using Shop shop = server.CreateShop();
-        shop.Add(new Customer { Name = "ann", Orders = { new Order { Total = 3 }, new Order { Total = 4 } } });
+        shop.Add(
+            new Customer
+            {
+                Name = "ann",
+                Orders =
+                {
+                    new Order { Total = 3 },
+                    new Order { Total = 4 },
+                },
+            }
+        );
         shop.Add(new Customer { Name = "bob", Orders = { new Order { Total = 5 } } });
         shop.Add(new Customer { Name = "cid" });
         await shop.SaveChangesAsync(Cancellation);
 
-        var found = await shop.Customers
-            .Where(static customer => Names.Contains(customer.Name) && customer.Name.StartsWith('a'))
+        var found = await shop
+            .Customers.Where(static customer => Names.Contains(customer.Name) && customer.Name.StartsWith('a'))
             .Select(static customer => new { customer.Name, Count = customer.Orders.Count })
             .ToListAsync(Cancellation);
 
@@ -30,14 +40,18 @@ public sealed class QueryTests(SharedServer server)
     public void Decimals_are_computed_exactly_by_the_server()
     {
         using Shop shop = server.CreateShop();
-        shop.Add(new Customer
-        {
-            Name = "ann",
-            Orders =
+        shop.Add(
+            new Customer
             {
-                new Order { Total = 0.1m }, new Order { Total = 0.2m }, new Order { Total = 123456789012345678901234m },
-            },
-        });
+                Name = "ann",
+                Orders =
+                {
+                    new Order { Total = 0.1m },
+                    new Order { Total = 0.2m },
+                    new Order { Total = 123456789012345678901234m },
+                },
+            }
+        );
         shop.SaveChanges();
 
         Assert.Equal(123456789012345678901234.3m, shop.Orders.Sum(static order => order.Total));
@@ -49,14 +63,17 @@ public sealed class QueryTests(SharedServer server)
     public async Task Now_is_the_time_of_the_application()
     {
         await using Shop shop = server.CreateShop();
-        shop.Add(new Customer
-        {
-            Name = "ann",
-            Orders =
+        shop.Add(
+            new Customer
             {
-                new Order { Placed = DateTime.Now.AddHours(-1) }, new Order { Placed = DateTime.Now.AddHours(1) },
-            },
-        });
+                Name = "ann",
+                Orders =
+                {
+                    new Order { Placed = DateTime.Now.AddHours(-1) },
+                    new Order { Placed = DateTime.Now.AddHours(1) },
+                },
+            }
+        );
         await shop.SaveChangesAsync(Cancellation);
         IQueryable<Order> past = shop.Orders.Where(static order => order.Placed < DateTime.Now);
 

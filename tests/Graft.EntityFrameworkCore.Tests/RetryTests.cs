@@ -19,14 +19,20 @@ public sealed class RetryTests(SharedServer server)
         await using Shop shop = server.CreateShop();
         shop.Add(new Customer { Name = "ann" });
         await shop.SaveChangesAsync(Cancellation);
-        await using Shop retrying = server.OpenShop(static options => options.UseGraft(
-            static graft => graft.EnableRetryOnFailure(maxRetryDelay: TimeSpan.Zero)));
+        await using Shop retrying = server.OpenShop(static options =>
+            options.UseGraft(static graft => graft.EnableRetryOnFailure(maxRetryDelay: TimeSpan.Zero))
+        );
         int attempts = 0;
 
-        await retrying.Database.CreateExecutionStrategy().ExecuteAsync(async cancellation =>
-        {
-            await AddOneAsync(retrying, attempts++ == 0 ? shop : null, cancellation);
-        }, Cancellation);
+        await retrying
+            .Database.CreateExecutionStrategy()
+            .ExecuteAsync(
+                async cancellation =>
+                {
+                    await AddOneAsync(retrying, attempts++ == 0 ? shop : null, cancellation);
+                },
+                Cancellation
+            );
 
         Assert.Equal(2, attempts);
         Assert.Equal(11, (await shop.Customers.AsNoTracking().SingleAsync(Cancellation)).Version);
@@ -54,7 +60,8 @@ public sealed class RetryTests(SharedServer server)
                 await shop.SaveChangesAsync(cancellation);
                 return ann.Version;
             },
-            Cancellation);
+            Cancellation
+        );
 
         Assert.Equal((2, 11), (attempts, version));
     }
@@ -67,14 +74,16 @@ public sealed class RetryTests(SharedServer server)
         shop.Add(ann);
         await shop.SaveChangesAsync(Cancellation);
 
-        InvalidOperationException thrown = await Assert.ThrowsAsync<InvalidOperationException>(
-            () => shop.Database.InTransactionAsync(
+        InvalidOperationException thrown = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            shop.Database.InTransactionAsync(
                 async cancellation =>
                 {
                     ann.Version++;
                     await shop.SaveChangesAsync(cancellation);
                 },
-                Cancellation));
+                Cancellation
+            )
+        );
 
         Assert.Contains("Customer.Version", thrown.Message, StringComparison.Ordinal);
     }
@@ -91,7 +100,8 @@ public sealed class RetryTests(SharedServer server)
                 shop.Add(new Customer { Name = "ann" });
                 await shop.SaveChangesAsync(cancellation);
             },
-            Cancellation);
+            Cancellation
+        );
 
         Assert.True(lost.IsDone);
         Assert.Equal("ann", (await shop.Customers.SingleAsync(Cancellation)).Name);
@@ -105,8 +115,9 @@ public sealed class RetryTests(SharedServer server)
         await shop.SaveChangesAsync(Cancellation);
         await using Shop plain = server.OpenShop();
 
-        GraftSqlException thrown = await Assert.ThrowsAsync<GraftSqlException>(
-            () => AddOneAsync(plain, shop, Cancellation));
+        GraftSqlException thrown = await Assert.ThrowsAsync<GraftSqlException>(() =>
+            AddOneAsync(plain, shop, Cancellation)
+        );
 
         Assert.True(thrown.IsTransient);
         Assert.Equal(10, (await shop.Customers.AsNoTracking().SingleAsync(Cancellation)).Version);
@@ -114,7 +125,9 @@ public sealed class RetryTests(SharedServer server)
 
     private static Task<int> AddTenAsync(Shop shop, CancellationToken cancellation) =>
         shop.Customers.ExecuteUpdateAsync(
-            static set => set.SetProperty(static each => each.Version, static each => each.Version + 10), cancellation);
+            static set => set.SetProperty(static each => each.Version, static each => each.Version + 10),
+            cancellation
+        );
 
     // Another context writes between the transaction's read and its commit.
     private static async Task AddOneAsync(Shop shop, Shop? other, CancellationToken cancellation)
@@ -138,7 +151,10 @@ public sealed class RetryTests(SharedServer server)
         using var http = new HttpClient();
         string node = server.ConnectionString["Host=".Length..];
         using HttpResponseMessage answer = await http.PostAsync(
-            new Uri($"http://{node}/api/v1/sessions?lifetime=1h"), null, Cancellation);
+            new Uri($"http://{node}/api/v1/sessions?lifetime=1h"),
+            null,
+            Cancellation
+        );
         using JsonDocument session = JsonDocument.Parse(await answer.Content.ReadAsStringAsync(Cancellation));
         string number = session.RootElement.EnumerateObject().First().Value.GetString()!;
         return new WriteId(default, ulong.Parse(number, CultureInfo.InvariantCulture), 1);
@@ -153,7 +169,8 @@ public sealed class RetryTests(SharedServer server)
             DbTransaction transaction,
             TransactionEventData eventData,
             InterceptionResult result,
-            CancellationToken cancellationToken = default)
+            CancellationToken cancellationToken = default
+        )
         {
             if (IsDone)
             {

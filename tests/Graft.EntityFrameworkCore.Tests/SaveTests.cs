@@ -32,7 +32,15 @@ public sealed class SaveTests(SharedServer server)
     public void A_parent_and_its_children_are_saved_together()
     {
         using Shop shop = server.CreateShop();
-        var ann = new Customer { Name = "ann", Orders = { new Order { Total = 1.5m }, new Order { Total = 2.25m } } };
+        var ann = new Customer
+        {
+            Name = "ann",
+            Orders =
+            {
+                new Order { Total = 1.5m },
+                new Order { Total = 2.25m },
+            },
+        };
 
         shop.Add(ann);
         shop.SaveChanges();
@@ -50,7 +58,8 @@ public sealed class SaveTests(SharedServer server)
         shop.AddRange(new Customer { Name = "ann" }, new Customer { Name = "bob" }, new Customer { Name = "cid" });
         await shop.SaveChangesAsync(Cancellation);
         await using Shop other = server.OpenShop();
-        await other.Customers.Where(static each => each.Name == "bob")
+        await other
+            .Customers.Where(static each => each.Name == "bob")
             .ExecuteUpdateAsync(static set => set.SetProperty(static each => each.Version, 7), Cancellation);
 
         foreach (Customer customer in shop.Customers.Local)
@@ -58,13 +67,15 @@ public sealed class SaveTests(SharedServer server)
             customer.Name += "!";
         }
 
-        DbUpdateConcurrencyException thrown =
-            await Assert.ThrowsAsync<DbUpdateConcurrencyException>(() => shop.SaveChangesAsync(Cancellation));
+        DbUpdateConcurrencyException thrown = await Assert.ThrowsAsync<DbUpdateConcurrencyException>(() =>
+            shop.SaveChangesAsync(Cancellation)
+        );
 
         Assert.Equal("bob!", ((Customer)Assert.Single(thrown.Entries).Entity).Name);
         Assert.Equal(
             ["ann", "bob", "cid"],
-            await other.Customers.Select(static each => each.Name).Order().ToListAsync(Cancellation));
+            await other.Customers.Select(static each => each.Name).Order().ToListAsync(Cancellation)
+        );
     }
 
     [Fact]
@@ -145,6 +156,8 @@ public sealed class SaveTests(SharedServer server)
     private sealed class Forgiving : SaveChangesInterceptor
     {
         public override InterceptionResult ThrowingConcurrencyException(
-            ConcurrencyExceptionEventData eventData, InterceptionResult result) => InterceptionResult.Suppress();
+            ConcurrencyExceptionEventData eventData,
+            InterceptionResult result
+        ) => InterceptionResult.Suppress();
     }
 }

@@ -9,41 +9,49 @@ internal sealed class SentCommands : IDbCommandInterceptor, IDbTransactionInterc
     internal List<string> Texts { get; } = [];
 
     public InterceptionResult<DbDataReader> ReaderExecuting(
-        DbCommand command, CommandEventData eventData, InterceptionResult<DbDataReader> result) =>
-        Note(command.CommandText, result);
+        DbCommand command,
+        CommandEventData eventData,
+        InterceptionResult<DbDataReader> result
+    ) => Note(command.CommandText, result);
 
     public ValueTask<InterceptionResult<DbDataReader>> ReaderExecutingAsync(
         DbCommand command,
         CommandEventData eventData,
         InterceptionResult<DbDataReader> result,
-        CancellationToken cancellationToken = default) =>
-        new(Note(command.CommandText, result));
+        CancellationToken cancellationToken = default
+    ) => new(Note(command.CommandText, result));
 
     public InterceptionResult<int> NonQueryExecuting(
-        DbCommand command, CommandEventData eventData, InterceptionResult<int> result) =>
-        Note(command.CommandText, result);
+        DbCommand command,
+        CommandEventData eventData,
+        InterceptionResult<int> result
+    ) => Note(command.CommandText, result);
 
     public ValueTask<InterceptionResult<int>> NonQueryExecutingAsync(
         DbCommand command,
         CommandEventData eventData,
         InterceptionResult<int> result,
-        CancellationToken cancellationToken = default) =>
-        new(Note(command.CommandText, result));
+        CancellationToken cancellationToken = default
+    ) => new(Note(command.CommandText, result));
 
     public InterceptionResult<DbTransaction> TransactionStarting(
-        DbConnection connection, TransactionStartingEventData eventData, InterceptionResult<DbTransaction> result) =>
-        Note("BEGIN", result);
+        DbConnection connection,
+        TransactionStartingEventData eventData,
+        InterceptionResult<DbTransaction> result
+    ) => Note("BEGIN", result);
 
     public ValueTask<InterceptionResult<DbTransaction>> TransactionStartingAsync(
         DbConnection connection,
         TransactionStartingEventData eventData,
         InterceptionResult<DbTransaction> result,
-        CancellationToken cancellationToken = default) =>
-        new(Note("BEGIN", result));
+        CancellationToken cancellationToken = default
+    ) => new(Note("BEGIN", result));
 
     public InterceptionResult CreatingSavepoint(
-        DbTransaction transaction, TransactionEventData eventData, InterceptionResult result) =>
-        Note("SAVEPOINT", result);
+        DbTransaction transaction,
+        TransactionEventData eventData,
+        InterceptionResult result
+    ) => Note("SAVEPOINT", result);
 
     private T Note<T>(string text, T result)
     {

@@ -1,5 +1,5 @@
-using Graft.TestServer;
 using Graft.Testing;
+using Graft.TestServer;
 using Microsoft.EntityFrameworkCore;
 
 namespace Graft.EntityFrameworkCore.Tests;

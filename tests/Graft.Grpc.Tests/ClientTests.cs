@@ -23,17 +23,22 @@ public sealed class ClientTests : IAsyncDisposable
         int written = 0;
         using GraftGrpcClient client = Client([leader, .. _nodes.Except([leader])]);
 
-        Task[] writers = [.. Enumerable.Range(0, Writers).Select(async writer =>
-        {
-            for (int i = 0; i < Writes; i++)
-            {
-                await client.WriteAsync(Encode($"{writer}-{i}"), TimeSpan.FromSeconds(30), Bound);
-                if (Interlocked.Increment(ref written) == Writers * Writes / 2)
+        Task[] writers =
+        [
+            .. Enumerable
+                .Range(0, Writers)
+                .Select(async writer =>
                 {
-                    half.SetResult();
-                }
-            }
-        })];
+                    for (int i = 0; i < Writes; i++)
+                    {
+                        await client.WriteAsync(Encode($"{writer}-{i}"), TimeSpan.FromSeconds(30), Bound);
+                        if (Interlocked.Increment(ref written) == Writers * Writes / 2)
+                        {
+                            half.SetResult();
+                        }
+                    }
+                }),
+        ];
         await half.Task.WaitAsync(Bound);
         leader.Network.Cut();
         await Task.WhenAll(writers);
@@ -42,7 +47,8 @@ public sealed class ClientTests : IAsyncDisposable
         string[] applied = Encoding.UTF8.GetString(all.Answer.Span).Split(',');
         Assert.Equal(
             Enumerable.Range(0, Writers * Writes).Select(static at => $"{at / Writes}-{at % Writes}").Order(),
-            applied.Order());
+            applied.Order()
+        );
     }
 
     [Fact]
@@ -54,7 +60,10 @@ public sealed class ClientTests : IAsyncDisposable
 
         WriteResult written = await client.WriteAsync(Encode("word"), cancellation: Bound);
         QueryResult read = await client.QueryAsync(
-            default, ReadConsistency.AtLeast(written.Index), cancellation: Bound);
+            default,
+            ReadConsistency.AtLeast(written.Index),
+            cancellation: Bound
+        );
 
         Assert.Equal("1:word", Encoding.UTF8.GetString(written.Answer.Span));
         Assert.Equal("word", Encoding.UTF8.GetString(read.Answer.Span));
@@ -69,7 +78,8 @@ public sealed class ClientTests : IAsyncDisposable
 
         // Fill the session table. The client's session has been idle longest, so it is evicted.
         await Parallel.ForAsync(0, 16_384, Bound, async (_, _) =>
-            await node.Node.Group().OpenSessionAsync(TimeSpan.FromMinutes(10)));
+            await node.Node.Group().OpenSessionAsync(TimeSpan.FromMinutes(10))
+        );
         await client.WriteAsync(Encode("second"), cancellation: Bound);
 
         Assert.Equal(["first", "second"], node.Machine.Applied);
@@ -82,15 +92,18 @@ public sealed class ClientTests : IAsyncDisposable
         using GraftGrpcClient client = Client(node);
         byte[] large = new byte[(1 << 20) + 1];
 
-        RejectedException tooLarge = await Assert.ThrowsAsync<RejectedException>(
-            async () => await client.WriteAsync(large, cancellation: Bound));
+        RejectedException tooLarge = await Assert.ThrowsAsync<RejectedException>(async () =>
+            await client.WriteAsync(large, cancellation: Bound)
+        );
         await node.DisposeAsync();
         _nodes.Remove(node);
         var soon = TimeSpan.FromMilliseconds(200);
-        RejectedException unwritten = await Assert.ThrowsAsync<RejectedException>(
-            async () => await client.WriteAsync(Encode("late"), soon, Bound));
-        ReadFailedException unread = await Assert.ThrowsAsync<ReadFailedException>(
-            async () => await client.QueryAsync(default, default, soon, Bound));
+        RejectedException unwritten = await Assert.ThrowsAsync<RejectedException>(async () =>
+            await client.WriteAsync(Encode("late"), soon, Bound)
+        );
+        ReadFailedException unread = await Assert.ThrowsAsync<ReadFailedException>(async () =>
+            await client.QueryAsync(default, default, soon, Bound)
+        );
 
         Assert.Equal(RejectReason.TooLarge, tooLarge.Reason);
         Assert.Equal((RejectReason.TimedOut, RejectReason.TimedOut), (unwritten.Reason, unread.Reason));
@@ -101,11 +114,13 @@ public sealed class ClientTests : IAsyncDisposable
     {
         GrpcNode node = await StartAsync();
         var sent = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var client = new GraftGrpcClient(new GraftGrpcClientOptions
-        {
-            Addresses = { node.Address },
-            ConfigureChannel = channel => channel.HttpHandler = new WithoutWrites(sent),
-        });
+        using var client = new GraftGrpcClient(
+            new GraftGrpcClientOptions
+            {
+                Addresses = { node.Address },
+                ConfigureChannel = channel => channel.HttpHandler = new WithoutWrites(sent),
+            }
+        );
 
         Task<WriteResult> write = client.WriteAsync(Encode("word"), cancellation: Bound).AsTask();
         await sent.Task.WaitAsync(Bound);
@@ -156,7 +171,9 @@ public sealed class ClientTests : IAsyncDisposable
     private sealed class WithoutWrites(TaskCompletionSource sent) : DelegatingHandler(new SocketsHttpHandler())
     {
         protected override async Task<HttpResponseMessage> SendAsync(
-            HttpRequestMessage request, CancellationToken cancellationToken)
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             if (request.RequestUri!.AbsolutePath.EndsWith("/Write", StringComparison.Ordinal))
             {

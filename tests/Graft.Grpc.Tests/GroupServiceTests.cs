@@ -62,7 +62,12 @@ public sealed class GroupServiceTests(GroupServiceTests.OneNode running) : IClas
     [Fact]
     public async Task An_unknown_session_is_distinguishable_from_retryable_errors()
     {
-        var request = new V1.WriteRequest { Command = ByteString.CopyFromUtf8("late"), Session = 999_999, Number = 1 };
+        var request = new V1.WriteRequest
+        {
+            Command = ByteString.CopyFromUtf8("late"),
+            Session = 999_999,
+            Number = 1,
+        };
 
         (StatusCode code, ErrorInfo info) = await RefusalOfAsync(Node.Group.WriteAsync(request, Options));
 
@@ -172,11 +177,19 @@ public sealed class GroupServiceTests(GroupServiceTests.OneNode running) : IClas
     private async Task<V1.WriteRequest> NumberAsync(string command)
     {
         V1.OpenSessionResponse opened = await Node.Group.OpenSessionAsync(new(), cancellationToken: Bound);
-        return new V1.WriteRequest { Command = ByteString.CopyFromUtf8(command), Session = opened.Session, Number = 1 };
+        return new V1.WriteRequest
+        {
+            Command = ByteString.CopyFromUtf8(command),
+            Session = opened.Session,
+            Number = 1,
+        };
     }
 
-    private async Task<V1.ResolveResponse> ResolveAsync(V1.WriteRequest write) => await Node.Group.ResolveAsync(
-        new V1.ResolveRequest { Session = write.Session, Number = write.Number }, cancellationToken: Bound);
+    private async Task<V1.ResolveResponse> ResolveAsync(V1.WriteRequest write) =>
+        await Node.Group.ResolveAsync(
+            new V1.ResolveRequest { Session = write.Session, Number = write.Number },
+            cancellationToken: Bound
+        );
 
     /// <summary>One node for all tests of the class.</summary>
     public sealed class OneNode : IAsyncLifetime

@@ -43,7 +43,10 @@ internal sealed class GrpcNode : IAsyncDisposable
     /// <param name="build">Registers additional services.</param>
     /// <param name="map">Maps endpoints instead of the default, which maps all Graft services.</param>
     internal static async Task<GrpcNode> StartAsync(
-        GrpcNode? join = null, Action<IServiceCollection>? build = null, Action<WebApplication>? map = null)
+        GrpcNode? join = null,
+        Action<IServiceCollection>? build = null,
+        Action<WebApplication>? map = null
+    )
     {
         var options = new NodeOptions
         {
@@ -68,12 +71,17 @@ internal sealed class GrpcNode : IAsyncDisposable
         };
         var machine = new TestMachine();
         GraftNode node = await GraftNode.StartAsync(
-            options, seams, _ => machine, TestContext.Current.CancellationToken);
+            options,
+            seams,
+            _ => machine,
+            TestContext.Current.CancellationToken
+        );
 
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(static kestrel =>
-            kestrel.Listen(IPAddress.Loopback, 0, static listen => listen.Protocols = HttpProtocols.Http2));
+            kestrel.Listen(IPAddress.Loopback, 0, static listen => listen.Protocols = HttpProtocols.Http2)
+        );
         builder.Services.AddSingleton(node);
         builder.Services.AddGraftGrpc();
         build?.Invoke(builder.Services);

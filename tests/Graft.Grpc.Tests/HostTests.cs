@@ -22,9 +22,13 @@ public sealed class HostTests
     public async Task Unauthenticated_calls_are_rejected_except_for_health_probes()
     {
         await using GrpcNode node = await GrpcNode.StartAsync(
-            build: static services => services.AddAuthorization()
-                .AddAuthentication("test").AddScheme<AuthenticationSchemeOptions, OneToken>("test", null),
-            map: static web => web.MapGraftGrpc().RequireAuthorization());
+            build: static services =>
+                services
+                    .AddAuthorization()
+                    .AddAuthentication("test")
+                    .AddScheme<AuthenticationSchemeOptions, OneToken>("test", null),
+            map: static web => web.MapGraftGrpc().RequireAuthorization()
+        );
         var login = new Metadata { { "authorization", "Bearer right" } };
 
         StatusCode read = await CodeOfAsync(node.Group.ReadAsync(new(), cancellationToken: Bound));
@@ -35,15 +39,18 @@ public sealed class HostTests
         Assert.Equal(ServingStatus.Serving, await CheckAsync(node, ""));
         await node.Group.ReadAsync(new(), login, cancellationToken: Bound);
         Assert.Contains("graft.v1.Group", await ListServicesAsync(node, login));
-        using var client = new GraftGrpcClient(new GraftGrpcClientOptions
-        {
-            Addresses = { node.Address },
-            ConfigureChannel = static channel => channel.HttpHandler = new WithToken(new SocketsHttpHandler()),
-        });
+        using var client = new GraftGrpcClient(
+            new GraftGrpcClientOptions
+            {
+                Addresses = { node.Address },
+                ConfigureChannel = static channel => channel.HttpHandler = new WithToken(new SocketsHttpHandler()),
+            }
+        );
         await client.WriteAsync("word"u8.ToArray(), cancellation: Bound);
         using var stranger = new GraftGrpcClient(new GraftGrpcClientOptions { Addresses = { node.Address } });
-        RejectedException refused = await Assert.ThrowsAsync<RejectedException>(
-            async () => await stranger.WriteAsync("word"u8.ToArray(), cancellation: Bound));
+        RejectedException refused = await Assert.ThrowsAsync<RejectedException>(async () =>
+            await stranger.WriteAsync("word"u8.ToArray(), cancellation: Bound)
+        );
         Assert.Equal(RejectReason.Unauthorized, refused.Reason);
     }
 
@@ -67,8 +74,10 @@ public sealed class HostTests
             await Task.Delay(5, Bound);
         }
 
-        using AsyncServerStreamingCall<HealthCheckResponse> watch = new Health.HealthClient(second.Channel)
-            .Watch(new HealthCheckRequest { Service = "graft.leader" }, cancellationToken: Bound);
+        using AsyncServerStreamingCall<HealthCheckResponse> watch = new Health.HealthClient(second.Channel).Watch(
+            new HealthCheckRequest { Service = "graft.leader" },
+            cancellationToken: Bound
+        );
         Assert.True(await watch.ResponseStream.MoveNext(Bound));
         ServingStatus before = watch.ResponseStream.Current.Status;
         ServingStatus ready = await CheckAsync(second, "graft.v1.Group");
@@ -97,7 +106,8 @@ public sealed class HostTests
     {
         await using GrpcNode node = await GrpcNode.StartAsync(
             build: static services => services.AddGrpc(static grpc => grpc.Interceptors.Add<GraftFailureInterceptor>()),
-            map: static web => web.MapGrpcService<OwnHealth>());
+            map: static web => web.MapGrpcService<OwnHealth>()
+        );
 
         StatusCode code = await CodeOfAsync(CheckAsync(node, "refused"));
 
@@ -110,14 +120,20 @@ public sealed class HostTests
         (await Assert.ThrowsAsync<RpcException>(() => call)).StatusCode;
 
     private static async Task<ServingStatus> CheckAsync(GrpcNode node, string service) =>
-        (await new Health.HealthClient(node.Channel).CheckAsync(
-            new HealthCheckRequest { Service = service }, cancellationToken: Bound)).Status;
+        (
+            await new Health.HealthClient(node.Channel).CheckAsync(
+                new HealthCheckRequest { Service = service },
+                cancellationToken: Bound
+            )
+        ).Status;
 
     private static async Task<string[]> ListServicesAsync(GrpcNode node, Metadata? headers)
     {
         using AsyncDuplexStreamingCall<ServerReflectionRequest, ServerReflectionResponse> call =
-            new ServerReflection.ServerReflectionClient(node.Channel)
-                .ServerReflectionInfo(headers, cancellationToken: Bound);
+            new ServerReflection.ServerReflectionClient(node.Channel).ServerReflectionInfo(
+                headers,
+                cancellationToken: Bound
+            );
         if (headers is not null)
         {
             await call.RequestStream.WriteAsync(new ServerReflectionRequest { ListServices = "" }, Bound);
@@ -136,20 +152,27 @@ public sealed class HostTests
     }
 
     private sealed class OneToken(
-        IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logger, UrlEncoder encoder)
-        : AuthenticationHandler<AuthenticationSchemeOptions>(options, logger, encoder)
+        IOptionsMonitor<AuthenticationSchemeOptions> options,
+        ILoggerFactory logger,
+        UrlEncoder encoder
+    ) : AuthenticationHandler<AuthenticationSchemeOptions>(options, logger, encoder)
     {
-        protected override Task<AuthenticateResult> HandleAuthenticateAsync() => Task.FromResult(
-            Request.Headers.Authorization == "Bearer right"
-                ? AuthenticateResult.Success(new AuthenticationTicket(
-                    new ClaimsPrincipal(new ClaimsIdentity([], "test")), "test"))
-                : AuthenticateResult.NoResult());
+        protected override Task<AuthenticateResult> HandleAuthenticateAsync() =>
+            Task.FromResult(
+                Request.Headers.Authorization == "Bearer right"
+                    ? AuthenticateResult.Success(
+                        new AuthenticationTicket(new ClaimsPrincipal(new ClaimsIdentity([], "test")), "test")
+                    )
+                    : AuthenticateResult.NoResult()
+            );
     }
 
     private sealed class WithToken(HttpMessageHandler next) : DelegatingHandler(next)
     {
         protected override Task<HttpResponseMessage> SendAsync(
-            HttpRequestMessage request, CancellationToken cancellationToken)
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", "right");
             return base.SendAsync(request, cancellationToken);

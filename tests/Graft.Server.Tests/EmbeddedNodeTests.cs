@@ -29,9 +29,12 @@ public sealed class EmbeddedNodeTests : IDisposable
         string secret = Path.Join(_root, "secret");
         await File.WriteAllTextAsync(secret, Secret, cancellation);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
-        builder.Configuration.AddInMemoryCollection(
-            [new("Graft:DataDirectory", Path.Join(_root, "data")), new("Graft:SecretFile", secret)]);
-        builder.Services.AddGraft<Counter, Add, long>(builder.Configuration.GetSection("Graft"))
+        builder.Configuration.AddInMemoryCollection([
+            new("Graft:DataDirectory", Path.Join(_root, "data")),
+            new("Graft:SecretFile", secret),
+        ]);
+        builder
+            .Services.AddGraft<Counter, Add, long>(builder.Configuration.GetSection("Graft"))
             .Configure<GraftOptions>(graft => graft.Tls = tls);
         using IHost host = builder.Build();
         await host.StartAsync(cancellation);
@@ -86,8 +89,7 @@ public sealed class EmbeddedNodeTests : IDisposable
     [InlineData("forgotten", 504)]
     [InlineData("null", 400)]
     [InlineData("bug", 500)]
-    public async Task A_failed_node_call_maps_to_an_HTTP_status_for_its_outcome(
-        string how, int status)
+    public async Task A_failed_node_call_maps_to_an_HTTP_status_for_its_outcome(string how, int status)
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
         var node = new InMemoryRaftNode<Counter, Add, long>(new Counter())
@@ -108,8 +110,10 @@ public sealed class EmbeddedNodeTests : IDisposable
         await using WebApplication app = builder.Build();
         app.UseGraftFailures();
         app.Map("/", async (IRaftNode<Counter, Add, long> counter, CancellationToken gone) =>
-            how == "bug" ? throw new InvalidOperationException("machine-7")
-                : await counter.ProposeAsync(new Add(5, how == "null" ? null! : "me"), gone));
+            how == "bug"
+                ? throw new InvalidOperationException("machine-7")
+                : await counter.ProposeAsync(new Add(5, how == "null" ? null! : "me"), gone)
+        );
         await app.StartAsync(cancellation);
 
         using var browser = new HttpClient();
@@ -137,8 +141,12 @@ public sealed class EmbeddedNodeTests : IDisposable
         public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.Warning;
 
         public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-            Func<TState, Exception?, string> formatter)
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
         {
             if (IsEnabled(logLevel))
             {
@@ -146,9 +154,7 @@ public sealed class EmbeddedNodeTests : IDisposable
             }
         }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 
     internal sealed record Add(long Amount, string By);

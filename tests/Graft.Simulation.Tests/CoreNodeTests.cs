@@ -14,7 +14,10 @@ public sealed class CoreNodeTests
     {
         ulong[] ids = [.. Enumerable.Range(1, size).Select(id => (ulong)id)];
         var founding = Membership.Of(ids);
-        CoreNode[] nodes = [.. ids.Select(id => new CoreNode(new CoreDisk(founding), incarnation => Options(id, incarnation), default))];
+        CoreNode[] nodes =
+        [
+            .. ids.Select(id => new CoreNode(new CoreDisk(founding), incarnation => Options(id, incarnation), default)),
+        ];
         var now = default(Instant);
 
         for (int turn = 0; turn < 2000; turn++)
@@ -58,11 +61,12 @@ public sealed class CoreNodeTests
         }
     }
 
-    private static RaftOptions Options(ulong id, Incarnation incarnation) => new()
-    {
-        Cluster = new ClusterId(1),
-        Node = new NodeId(id),
-        Incarnation = incarnation,
-        Seed = id,
-    };
+    private static RaftOptions Options(ulong id, Incarnation incarnation) =>
+        new()
+        {
+            Cluster = new ClusterId(1),
+            Node = new NodeId(id),
+            Incarnation = incarnation,
+            Seed = id,
+        };
 }

@@ -13,7 +13,10 @@ public sealed class MachineSimulationTests
 
     [Fact]
     public void A_machine_that_reads_the_clock_is_found() =>
-        AssertFound(new Counter { Answer = static (total, _) => total + Environment.TickCount64 }, "the same commands bring the same answers");
+        AssertFound(
+            new Counter { Answer = static (total, _) => total + Environment.TickCount64 },
+            "the same commands bring the same answers"
+        );
 
     [Fact]
     public void A_machine_whose_snapshots_lack_something_is_found() =>
@@ -29,12 +32,19 @@ public sealed class MachineSimulationTests
                 long start = starts++;
                 return new Counter { Answer = (total, _) => total + start };
             },
-            "the same commands bring the same answers");
+            "the same commands bring the same answers"
+        );
     }
 
     [Fact]
     public void A_machine_that_throws_is_found() =>
-        AssertFound(new Counter { Answer = static (total, _) => total > 20 ? throw new InvalidOperationException("Too many.") : total }, "Too many.");
+        AssertFound(
+            new Counter
+            {
+                Answer = static (total, _) => total > 20 ? throw new InvalidOperationException("Too many.") : total,
+            },
+            "Too many."
+        );
 
     [Fact]
     public void A_correct_machine_is_linearizable_and_a_seed_is_deterministic()
@@ -52,10 +62,14 @@ public sealed class MachineSimulationTests
     [Fact]
     public void The_tutorial_shows_the_code_that_is_run_here()
     {
-        string page = File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "tutorials", "test-your-state-machine.md"));
+        string page = File.ReadAllText(
+            Path.Combine(SourceTree.Root, "docs", "tutorials", "test-your-state-machine.md")
+        );
         string folder = Path.Combine(SourceTree.Root, "tests", "Graft.Simulation.Tests", "Tutorial");
 
-        Assert.All(Directory.GetFiles(folder), file => Assert.Contains($"```csharp\n{File.ReadAllText(file)}```\n", page, StringComparison.Ordinal));
+        Assert.All(Directory.GetFiles(folder), file =>
+            Assert.Contains($"```csharp\n{File.ReadAllText(file)}```\n", page, StringComparison.Ordinal)
+        );
     }
 
     // A misspelled name silently bans nothing.
@@ -77,17 +91,34 @@ public sealed class MachineSimulationTests
         {
             'T' => Find(name) is not null,
             'P' => Find(name[..dot])?.GetProperty(name[(dot + 1)..]) is not null,
-            _ when name.EndsWith("#ctor", StringComparison.Ordinal) => Find(name[..dot])?.GetConstructor([]) is not null,
-            _ => (Find(name[..dot])?.GetMethods() ?? None).Any(method => method.Name == name[(dot + 1)..] && method.GetParameters().Length == parameters),
+            _ when name.EndsWith("#ctor", StringComparison.Ordinal) => Find(name[..dot])?.GetConstructor([])
+                is not null,
+            _ => (Find(name[..dot])?.GetMethods() ?? None).Any(method =>
+                method.Name == name[(dot + 1)..] && method.GetParameters().Length == parameters
+            ),
         };
     }
 
     private static Type? Find(string name) =>
-        ((string[])["System.Private.CoreLib", "System.Runtime", "System.Net.Http", "System.Security.Cryptography", "System.Threading.Tasks.Parallel"])
-            .Select(assembly => Type.GetType($"{name}, {assembly}")).FirstOrDefault(static type => type is not null);
+        (
+            (string[])
+                [
+                    "System.Private.CoreLib",
+                    "System.Runtime",
+                    "System.Net.Http",
+                    "System.Security.Cryptography",
+                    "System.Threading.Tasks.Parallel",
+                ]
+        )
+            .Select(assembly => Type.GetType($"{name}, {assembly}"))
+            .FirstOrDefault(static type => type is not null);
 
     private static MachineSimulation Simulate(Func<Counter> machine) =>
-        MachineSimulation.Of<Counter, long, long>(machine, static random => random.Next(1, 9), static counter => counter.Total);
+        MachineSimulation.Of<Counter, long, long>(
+            machine,
+            static random => random.Next(1, 9),
+            static counter => counter.Total
+        );
 
     private static void AssertFound(Counter like, string rule) =>
         AssertFound(() => new Counter { Answer = like.Answer, Saves = like.Saves }, rule);
@@ -98,7 +129,11 @@ public sealed class MachineSimulationTests
 
         Assert.False(report.IsLinearizable);
         Assert.Contains(rule, report.Failure, StringComparison.Ordinal);
-        Assert.Contains(string.Create(CultureInfo.InvariantCulture, $"seed {report.FailedSeed}"), report.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            string.Create(CultureInfo.InvariantCulture, $"seed {report.FailedSeed}"),
+            report.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     private sealed class Counter : IStateMachine<long, long>

@@ -13,7 +13,15 @@ public sealed class NodeWorldTests
         Run(8, 2);
         var lines = new List<string>();
 
-        NodeSeedReport again = NodeWorld.Run(7, new NodeRunSettings { Seconds = 3, HasLosses = false, Trace = lines.Add });
+        NodeSeedReport again = NodeWorld.Run(
+            7,
+            new NodeRunSettings
+            {
+                Seconds = 3,
+                HasLosses = false,
+                Trace = lines.Add,
+            }
+        );
 
         Assert.Equal((alone.Digest, alone.Turns, alone.Acknowledged), (again.Digest, again.Turns, again.Acknowledged));
         Assert.NotEmpty(lines);
@@ -41,7 +49,13 @@ public sealed class NodeWorldTests
         // Twenty seeds may miss a few rare faults. The swarm command counts all faults and their effects.
         NodeFault[] missing = [.. Enum.GetValues<NodeFault>().Where(fault => !faults.ContainsKey(fault.ToString()))];
         Assert.True(missing.Length <= 5, $"These never happened: {string.Join(", ", missing)}");
-        NodeMark[] losses = [NodeMark.MajorityServed, NodeMark.LossHealed, NodeMark.PartSufficed, NodeMark.MajorityLost];
+        NodeMark[] losses =
+        [
+            NodeMark.MajorityServed,
+            NodeMark.LossHealed,
+            NodeMark.PartSufficed,
+            NodeMark.MajorityLost,
+        ];
         Assert.All(losses, mark => Assert.Contains(mark.ToString(), marks));
         NodeMark[] states = [NodeMark.StateRotted, NodeMark.StateGivenUp, NodeMark.ApplyHaltedByDisk];
         Assert.All(states, mark => Assert.Contains(mark.ToString(), marks));
@@ -60,8 +74,21 @@ public sealed class NodeWorldTests
     private static List<string> TraceFaults(HashSet<int>? kept)
     {
         var lines = new List<string>();
-        NodeWorld.Run(1001, new NodeRunSettings { Seconds = 5, Faults = kept, Trace = lines.Add });
-        return [.. lines.Where(static line => line.Contains(" fault ", StringComparison.Ordinal)).Select(static line => line[line.IndexOf(" fault ", StringComparison.Ordinal)..])];
+        NodeWorld.Run(
+            1001,
+            new NodeRunSettings
+            {
+                Seconds = 5,
+                Faults = kept,
+                Trace = lines.Add,
+            }
+        );
+        return
+        [
+            .. lines
+                .Where(static line => line.Contains(" fault ", StringComparison.Ordinal))
+                .Select(static line => line[line.IndexOf(" fault ", StringComparison.Ordinal)..]),
+        ];
     }
 
     [Theory]
@@ -71,8 +98,15 @@ public sealed class NodeWorldTests
     [InlineData(188)] // A node forgot its removal in a crash, and by then all the peers it knew were gone.
     public void Seeds_that_once_failed_pass(ulong seed)
     {
-        NodeSeedReport report =
-            NodeWorld.Run(seed, new NodeRunSettings { Seconds = 30, HasLosses = false, HasStateFaults = false });
+        NodeSeedReport report = NodeWorld.Run(
+            seed,
+            new NodeRunSettings
+            {
+                Seconds = 30,
+                HasLosses = false,
+                HasStateFaults = false,
+            }
+        );
         Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
     }
 
@@ -92,7 +126,10 @@ public sealed class NodeWorldTests
 
         GC.Collect();
 
-        Assert.False(trace.IsAlive, "The world holds its trace, and something that outlives the world holds the world.");
+        Assert.False(
+            trace.IsAlive,
+            "The world holds its trace, and something that outlives the world holds the world."
+        );
     }
 
     // A separate method, so that no references stay on the stack.
@@ -105,5 +142,6 @@ public sealed class NodeWorldTests
         return new WeakReference(lines);
     }
 
-    private static NodeSeedReport Run(ulong seed, int seconds) => NodeWorld.Run(seed, new NodeRunSettings { Seconds = seconds, HasLosses = false });
+    private static NodeSeedReport Run(ulong seed, int seconds) =>
+        NodeWorld.Run(seed, new NodeRunSettings { Seconds = seconds, HasLosses = false });
 }

@@ -19,7 +19,9 @@ public sealed class OpenTransactionTests
         {
             all.Add(new OpenTransactions());
             NodeSeedReport report = NodeWorld.Run(
-                seed, new NodeRunSettings { Seconds = 3, Subject = SqliteSubject.Make(all[^1]) });
+                seed,
+                new NodeRunSettings { Seconds = 3, Subject = SqliteSubject.Make(all[^1]) }
+            );
             Assert.True(report.Failure is null, $"seed {seed}\n{report.Options}\n{report.Failure}\n{report.Where}");
         }
 

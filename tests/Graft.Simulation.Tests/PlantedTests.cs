@@ -15,7 +15,13 @@ public sealed class PlantedTests
     [MemberData(nameof(Projects))]
     public void Each_planted_bug_above_the_core_changes_some_line_and_each_line_has_its_bug(string project)
     {
-        Assembly[] assemblies = [typeof(GraftNode).Assembly, typeof(Endpoint).Assembly, typeof(GraftClient).Assembly, typeof(SqliteStateMachine).Assembly];
+        Assembly[] assemblies =
+        [
+            typeof(GraftNode).Assembly,
+            typeof(Endpoint).Assembly,
+            typeof(GraftClient).Assembly,
+            typeof(SqliteStateMachine).Assembly,
+        ];
         Assembly assembly = Assert.Single(assemblies, each => each.GetName().Name == project);
 
         var planting = new PlantedBugs(assembly.GetType($"{project}.Planted", throwOnError: true)!, project);

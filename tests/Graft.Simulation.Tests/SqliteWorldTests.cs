@@ -45,10 +45,15 @@ public sealed class SqliteWorldTests
             NodeSeedReport report = Run(seed, 2);
             Assert.True(report.Failure is null, $"seed {seed}\n{report.Options}\n{report.Failure}\n{report.Where}");
             (acknowledged, reads) = (acknowledged + report.Acknowledged, reads + report.ReadsServed);
-            crashes += report.Faults.Where(static fault => fault.Key is "PowerLoss" or "Kill" or "DieInCall" or "Blackout").Sum(static fault => fault.Value);
+            crashes += report
+                .Faults.Where(static fault => fault.Key is "PowerLoss" or "Kill" or "DieInCall" or "Blackout")
+                .Sum(static fault => fault.Value);
         }
 
-        Assert.True(acknowledged > 200 && reads > 100 && crashes > 5, $"{acknowledged} writes and {reads} reads were answered, and {crashes} times something crashed");
+        Assert.True(
+            acknowledged > 200 && reads > 100 && crashes > 5,
+            $"{acknowledged} writes and {reads} reads were answered, and {crashes} times something crashed"
+        );
     }
 
     [Theory]
@@ -58,7 +63,11 @@ public sealed class SqliteWorldTests
         NodeSeedReport report = Run(seed, 6);
 
         Assert.True(report.Failure is null, $"seed {seed}\n{report.Options}\n{report.Failure}\n{report.Where}");
-        Assert.True(report.Marks.ContainsKey(nameof(NodeMark.StateRotted)) && report.Marks.ContainsKey(nameof(NodeMark.StateGivenUp)), "Nobody has met what has rotted; choose another seed.");
+        Assert.True(
+            report.Marks.ContainsKey(nameof(NodeMark.StateRotted))
+                && report.Marks.ContainsKey(nameof(NodeMark.StateGivenUp)),
+            "Nobody has met what has rotted; choose another seed."
+        );
     }
 
     [Fact]
@@ -82,5 +91,13 @@ public sealed class SqliteWorldTests
     }
 
     private static NodeSeedReport Run(ulong seed, int seconds, Action<string>? trace = null) =>
-        NodeWorld.Run(seed, new NodeRunSettings { Seconds = seconds, Trace = trace, Subject = SqliteSubject.Make() });
+        NodeWorld.Run(
+            seed,
+            new NodeRunSettings
+            {
+                Seconds = seconds,
+                Trace = trace,
+                Subject = SqliteSubject.Make(),
+            }
+        );
 }

@@ -20,7 +20,12 @@ public sealed class SwarmTests
     [InlineData("VoteGivenTwise", "VoteGivenTwise", null, "VoteGivenTwise")]
     [InlineData("NoNoOp", "", "NoNoOp", null)] // the kill table plants in one project only
     [InlineData("", "Id", null, "Id")]
-    public void A_name_that_neither_project_knows_is_unknown(string core, string storage, string? planted, string? unknown)
+    public void A_name_that_neither_project_knows_is_unknown(
+        string core,
+        string storage,
+        string? planted,
+        string? unknown
+    )
     {
         (string, string[])[] lists = [(core, Core), (storage, Disk)];
 
@@ -36,17 +41,27 @@ public sealed class SwarmTests
 
     [Theory]
     [InlineData("", 30, "./swarm --layer core --seeds 1 --from 74 --trace")]
-    [InlineData("-p:PlantedBug=NoNoOp ", 5, "./swarm -p:PlantedBug=NoNoOp --layer core --seeds 1 --from 74 --seconds 5 --trace")]
+    [InlineData(
+        "-p:PlantedBug=NoNoOp ",
+        5,
+        "./swarm -p:PlantedBug=NoNoOp --layer core --seeds 1 --from 74 --seconds 5 --trace"
+    )]
     public void A_seed_is_replayed_with_the_bug_that_was_planted(string property, int seconds, string command) =>
         Assert.Equal(command, CoreLayer.ReplayCommand("core", property, 74, seconds));
 
     [Theory]
-    [InlineData("""{"runtimeOptions":{"tfm":"net10.0"}}""", """{"runtimeOptions":{"tfm":"net10.0","configProperties":{"Graft.PlantedBug":"TimeGoesBack"}}}""")]
+    [InlineData(
+        """{"runtimeOptions":{"tfm":"net10.0"}}""",
+        """{"runtimeOptions":{"tfm":"net10.0","configProperties":{"Graft.PlantedBug":"TimeGoesBack"}}}"""
+    )]
     [InlineData(
         """{"runtimeOptions":{"configProperties":{"System.GC.Server":false}}}""",
-        """{"runtimeOptions":{"configProperties":{"System.GC.Server":false,"Graft.PlantedBug":"TimeGoesBack"}}}""")]
-    public void The_kill_table_plants_a_bug_in_its_own_project_and_leaves_the_hosts_other_settings(string configuration, string planted) =>
-        Assert.Equal(planted, KillTable.Plant(configuration, new KillTable.Bug("Graft", "TimeGoesBack", "O04")));
+        """{"runtimeOptions":{"configProperties":{"System.GC.Server":false,"Graft.PlantedBug":"TimeGoesBack"}}}"""
+    )]
+    public void The_kill_table_plants_a_bug_in_its_own_project_and_leaves_the_hosts_other_settings(
+        string configuration,
+        string planted
+    ) => Assert.Equal(planted, KillTable.Plant(configuration, new KillTable.Bug("Graft", "TimeGoesBack", "O04")));
 
     [Fact]
     public void A_build_property_that_is_not_the_first_argument_is_rejected()
@@ -59,7 +74,12 @@ public sealed class SwarmTests
     [Fact]
     public void A_long_list_is_broken_between_its_items()
     {
-        string[] items = [.. Enumerable.Range(1000, 100).Select(number => string.Create(CultureInfo.InvariantCulture, $"Item {number}"))];
+        string[] items =
+        [
+            .. Enumerable
+                .Range(1000, 100)
+                .Select(number => string.Create(CultureInfo.InvariantCulture, $"Item {number}")),
+        ];
 
         string[] lines = Columns.Wrap("items:", items).Split(Environment.NewLine);
 

@@ -38,7 +38,15 @@ public sealed class WorldTests
         SeedReport unseen = Run(11, 2);
         var lines = new List<string>();
 
-        SeedReport seen = World.Run(11, new RunSettings { Seconds = 2, HasLosses = false, Trace = lines.Add });
+        SeedReport seen = World.Run(
+            11,
+            new RunSettings
+            {
+                Seconds = 2,
+                HasLosses = false,
+                Trace = lines.Add,
+            }
+        );
 
         Assert.Equal(unseen.Digest, seen.Digest);
         Assert.NotEmpty(lines);
@@ -50,7 +58,10 @@ public sealed class WorldTests
     {
         SeedReport report = Run(seed, 30);
 
-        Assert.True(report.Failure is null, $"seed {seed} (it once found: {found})\n{report.Options}\n{report.Failure}");
+        Assert.True(
+            report.Failure is null,
+            $"seed {seed} (it once found: {found})\n{report.Options}\n{report.Failure}"
+        );
     }
 
     [Fact]
@@ -66,12 +77,24 @@ public sealed class WorldTests
 
         Probe[] everyday =
         [
-            Probe.LeaderElected, Probe.FollowerTruncated, Probe.SnapshotFetched, Probe.InstallReplacedLog, Probe.CrashLostWrites,
-            Probe.ReadUnderLease, Probe.ReadByFollower, Probe.JointLeft, Probe.TransferSucceeded, Probe.MessageToEarlierLife,
-            Probe.LogLost, Probe.PowerLost, Probe.SomeDied, Probe.MajorityLost,
+            Probe.LeaderElected,
+            Probe.FollowerTruncated,
+            Probe.SnapshotFetched,
+            Probe.InstallReplacedLog,
+            Probe.CrashLostWrites,
+            Probe.ReadUnderLease,
+            Probe.ReadByFollower,
+            Probe.JointLeft,
+            Probe.TransferSucceeded,
+            Probe.MessageToEarlierLife,
+            Probe.LogLost,
+            Probe.PowerLost,
+            Probe.SomeDied,
+            Probe.MajorityLost,
         ];
         Assert.All(everyday, probe => Assert.True(tally[probe] > 0, $"{probe} was never hit"));
     }
 
-    private static SeedReport Run(ulong seed, int seconds) => World.Run(seed, new RunSettings { Seconds = seconds, HasLosses = false });
+    private static SeedReport Run(ulong seed, int seconds) =>
+        World.Run(seed, new RunSettings { Seconds = seconds, HasLosses = false });
 }

@@ -8,8 +8,7 @@ namespace Graft.Sqlite.Tests;
 /// </summary>
 public sealed class AccountTests
 {
-    private const string Schema =
-        """
+    private const string Schema = """
         CREATE TABLE t(a INTEGER PRIMARY KEY, b UNIQUE, c);
         CREATE TABLE s(x, y);
         CREATE TABLE copy(x, y);
@@ -60,7 +59,6 @@ public sealed class AccountTests
     [InlineData("read:f", "SELECT body FROM f WHERE f MATCH 'two'", "")]
     [InlineData("read:t", "SELECT body FROM f WHERE f MATCH 'two'", "read:f")]
     [InlineData("read:t", "SELECT * FROM f_content", "read:f_content")]
-
     // SQLite's authorizer does not report columns that a USING or NATURAL join compares.
     [InlineData("read:t", "SELECT 1 FROM (SELECT 1 AS x) JOIN s USING(x)", "read:s")]
     [InlineData("read:t", "SELECT x FROM (SELECT 1 AS x WHERE 0) FULL JOIN s USING(x)", "read:s")]
@@ -72,11 +70,9 @@ public sealed class AccountTests
     [InlineData("read:v", "SELECT count(*) FROM v JOIN s USING(x)", "read:s")]
     [InlineData("read:t,read:v", "SELECT x FROM (SELECT a AS x FROM t) JOIN v USING(x)", "")]
     [InlineData("read:t", "SELECT rtreecheck('s')", "takes")]
-
     // Only SQLite's built-in tables with these names need no permission.
     [InlineData("read:t", "SELECT x FROM pragma_wages", "read:pragma_wages")]
     [InlineData("read:t", "SELECT x FROM json_tree", "read:json_tree")]
-
     // A view reads with its creator's rights and requires its own permission.
     [InlineData("read:v", "SELECT x FROM v", "")]
     [InlineData("read:v", "SELECT count(*) FROM v", "")]
@@ -92,7 +88,6 @@ public sealed class AccountTests
     [InlineData("read:named", "SELECT count(*) FROM named", "")]
     [InlineData("read:t", "SELECT count(*) FROM counted", "read:counted")]
     [InlineData("read:t", "SELECT 1 FROM named", "read:named")]
-
     // A common table expression can shadow a view's name but does not get its rights.
     [InlineData("read:v", "WITH v AS (SELECT x, y FROM s) SELECT * FROM v", "read:s")]
     [InlineData("read:v", "with\nv(x) as (select y from s) select count(*) from v", "read:s")]
@@ -100,7 +95,11 @@ public sealed class AccountTests
     [InlineData("read:t", "WITH r AS (SELECT a FROM t) SELECT a FROM r", "")]
     [InlineData("read:v,read:t", "WITH r AS (SELECT a FROM t) SELECT a, x FROM r, v", "")]
     [InlineData("read:t", "WITH s AS (SELECT a FROM t) SELECT count(*) FROM s", "")]
-    [InlineData("read:t", "WITH RECURSIVE n(i) AS (SELECT a FROM t UNION ALL SELECT i + 1 FROM n WHERE i < 3) SELECT count(*) FROM n", "")]
+    [InlineData(
+        "read:t",
+        "WITH RECURSIVE n(i) AS (SELECT a FROM t UNION ALL SELECT i + 1 FROM n WHERE i < 3) SELECT count(*) FROM n",
+        ""
+    )]
     [InlineData("read:t", "WITH r AS (SELECT i FROM n) SELECT count(*) FROM r", "read:n")]
     public async Task A_query_sees_what_its_account_may_read(string permissions, string sql, string lacking)
     {
@@ -140,7 +139,10 @@ public sealed class AccountTests
 
         SqlAnswer answer = await database.QueryAsync(new SqlQuery([new SqlStatement(sql)]) { User = "ada" });
 
-        Assert.Equal((ResultCode.ReadOnly, Refusals.ReadOnly), (answer.FirstFailure!.Code & 0xFF, answer.FirstFailure.Message));
+        Assert.Equal(
+            (ResultCode.ReadOnly, Refusals.ReadOnly),
+            (answer.FirstFailure!.Code & 0xFF, answer.FirstFailure.Message)
+        );
     }
 
     [Theory]
@@ -156,7 +158,6 @@ public sealed class AccountTests
     [InlineData("write:t", "DELETE FROM t RETURNING *", "read:t")]
     [InlineData("write:t,read:t", "UPDATE t SET c = 1 RETURNING (SELECT x FROM s)", "read:s")]
     [InlineData("write:t", "INSERT INTO t(b) SELECT x FROM s", "read:s")]
-
     // SQLite copies these tables in bulk without reporting a read.
     [InlineData("write:copy", "INSERT INTO copy SELECT * FROM s", "read:s")]
     [InlineData("write:copy", "; -- all of it\n; INSERT INTO copy SELECT * FROM s", "read:s")]
@@ -164,19 +165,25 @@ public sealed class AccountTests
     [InlineData("write:copy,read:s", "INSERT INTO copy SELECT * FROM s", "")]
     [InlineData("write:copy,read:v", "INSERT INTO copy SELECT x, x FROM v; INSERT INTO copy SELECT * FROM s", "read:s")]
     [InlineData("write:listed", "INSERT INTO listed SELECT * FROM sqlite_master", "read:sqlite_master")]
-    [InlineData("write:copy", "INSERT INTO copy(x) SELECT x FROM (SELECT 1 AS x WHERE 0) FULL JOIN s USING(x)", "read:s")]
+    [InlineData(
+        "write:copy",
+        "INSERT INTO copy(x) SELECT x FROM (SELECT 1 AS x WHERE 0) FULL JOIN s USING(x)",
+        "read:s"
+    )]
     [InlineData("write:numbered", "INSERT INTO numbered(a) VALUES(1)", "")]
     [InlineData("write:t", "INSERT INTO t VALUES(1, 2, 3) ON CONFLICT(b) DO UPDATE SET c = excluded.c", "read:t")]
     [InlineData("write:t,read:t", "INSERT INTO t VALUES(1, 2, 3) ON CONFLICT(b) DO UPDATE SET c = excluded.c", "")]
-    [InlineData("write:t,read:t", "INSERT INTO t VALUES(1, 2, 3) ON CONFLICT(b) DO UPDATE SET c = (SELECT y FROM s)", "read:s")]
+    [InlineData(
+        "write:t,read:t",
+        "INSERT INTO t VALUES(1, 2, 3) ON CONFLICT(b) DO UPDATE SET c = (SELECT y FROM s)",
+        "read:s"
+    )]
     [InlineData("write:t,read:t", "UPDATE t SET c = y FROM s WHERE x = a", "read:s")]
     [InlineData("write:t", "REPLACE INTO s VALUES(1, 2)", "write:s")]
     [InlineData("write:f", "INSERT INTO f VALUES('three')", "")]
     [InlineData("write:t", "INSERT INTO f VALUES('three')", "write:f")]
-
     [InlineData("write:t,read", "PRAGMA user_version = 5", "write")]
     [InlineData("write", "PRAGMA user_version = 5", "")]
-
     // Triggers run with their creator's rights.
     [InlineData("write:hooked", "INSERT INTO hooked VALUES(1)", "")]
     [InlineData("write:hooked", "INSERT INTO log VALUES(1)", "write:log")]
@@ -185,17 +192,23 @@ public sealed class AccountTests
     [InlineData("write:v,read:v", "UPDATE v SET x = 1 WHERE x > 0", "")]
     [InlineData("write:v,read:v", "UPDATE v SET x = 1 WHERE (SELECT max(y) FROM s) > 0", "read:s")]
     [InlineData("write:hooked", "WITH r AS (SELECT 1) INSERT INTO hooked SELECT * FROM r", "")]
-    [InlineData("write:hooked,write:t", "WITH noted AS (SELECT x FROM s) INSERT INTO t(b) SELECT x FROM noted", "read:s")]
-
+    [InlineData(
+        "write:hooked,write:t",
+        "WITH noted AS (SELECT x FROM s) INSERT INTO t(b) SELECT x FROM noted",
+        "read:s"
+    )]
     // A foreign key check reads the other table.
     [InlineData("write:child", "INSERT INTO child VALUES(1, 1)", "read:parent")]
     [InlineData("write:child,read:parent", "INSERT INTO child VALUES(1, 1)", "")]
     [InlineData("write:parent,read:parent,read:child", "DELETE FROM parent", "write:child")]
-
     // Views and triggers later run with their creator's rights, so schema changes need a separate permission.
     [InlineData("write", "CREATE TABLE more(a)", "schema")]
     [InlineData("write,read:t", "CREATE VIEW w AS SELECT * FROM s", "schema")]
-    [InlineData("write,read:t", "CREATE TRIGGER w AFTER INSERT ON t BEGIN INSERT INTO t SELECT * FROM s; END", "schema")]
+    [InlineData(
+        "write,read:t",
+        "CREATE TRIGGER w AFTER INSERT ON t BEGIN INSERT INTO t SELECT * FROM s; END",
+        "schema"
+    )]
     [InlineData("write", "DROP TABLE t", "schema")]
     [InlineData("write", "ALTER TABLE t ADD COLUMN d", "schema")]
     [InlineData("write", "ANALYZE", "schema")]
@@ -219,13 +232,17 @@ public sealed class AccountTests
     [InlineData("UPDATE hooked SET a = (SELECT max(x) FROM s)", "read:s")]
     [InlineData("UPDATE hooked SET a = (SELECT count(*) FROM s)", "read:s")]
     [InlineData("WITH marked AS (SELECT x FROM s) UPDATE hooked SET a = (SELECT max(x) FROM marked)", "read:hooked")]
-    [InlineData("WITH gone AS (SELECT count(*) AS n FROM s) DELETE FROM hooked WHERE (SELECT n FROM gone) > 1", "read:hooked")]
+    [InlineData(
+        "WITH gone AS (SELECT count(*) AS n FROM s) DELETE FROM hooked WHERE (SELECT n FROM gone) > 1",
+        "read:hooked"
+    )]
     public async Task An_account_that_may_write_a_table_may_have_its_triggers_run(string sql, string lacking)
     {
         await using TestDatabase database = await OpenAsync("write:hooked");
         await database.ExecuteAsync(
             "CREATE TRIGGER marked AFTER UPDATE ON hooked BEGIN INSERT INTO log SELECT max(x) + new.a FROM s; END;"
-            + " CREATE TRIGGER gone AFTER DELETE ON hooked BEGIN INSERT INTO log VALUES (old.a); END");
+                + " CREATE TRIGGER gone AFTER DELETE ON hooked BEGIN INSERT INTO log VALUES (old.a); END"
+        );
         var request = new SqlRequest([new SqlStatement(sql)]) { User = "ada" };
 
         AssertLacks(lacking, (await database.ExecuteAsync(request))[0]);
@@ -240,7 +257,9 @@ public sealed class AccountTests
         await database.QueryAsync("SELECT x FROM s");
 
         SqlAnswer written = (await database.ExecuteAsync(new SqlRequest([new SqlStatement(Sql)]) { User = "ada" }))[0];
-        SqlAnswer read = await database.QueryAsync(new SqlQuery([new SqlStatement("SELECT x FROM s")]) { User = "ada" });
+        SqlAnswer read = await database.QueryAsync(
+            new SqlQuery([new SqlStatement("SELECT x FROM s")]) { User = "ada" }
+        );
 
         AssertLacks("write:s", written);
         AssertLacks("read:s", read);
@@ -271,10 +290,20 @@ public sealed class AccountTests
 
         ReadOnlyMemory<byte>[] answers = await database.ApplyCommandsAsync(
             SqlWire.CommandAs("ada", asRoot),
-            SqlWire.CommandAs("ada", SqlWire.Encode(new AccountChange.Remove(database.Machine.Accounts.Revision, "ada"))));
+            SqlWire.CommandAs(
+                "ada",
+                SqlWire.Encode(new AccountChange.Remove(database.Machine.Accounts.Revision, "ada"))
+            )
+        );
         await database.CommitAsync();
 
-        Assert.All(answers, static answer => Assert.Contains("ada lacks the permissions", SqlWire.DecodeAnswer(answer).Refusal!.Message, StringComparison.Ordinal));
+        Assert.All(answers, static answer =>
+            Assert.Contains(
+                "ada lacks the permissions",
+                SqlWire.DecodeAnswer(answer).Refusal!.Message,
+                StringComparison.Ordinal
+            )
+        );
         Assert.Equal("2", await database.RowsAsync("SELECT count(*) FROM s"));
     }
 
@@ -297,7 +326,13 @@ public sealed class AccountTests
         await using TestDatabase database = await OpenAsync("read:t");
         (string text, string id, Verifier verifier) = Credential.NewToken();
         Credential.TryReadToken(text, out _, out string secret);
-        await ChangeAsync(database, new AccountChange.AddToken(database.Machine.Accounts.Revision, new AccountToken(id, "ada", "for a test", null, verifier)));
+        await ChangeAsync(
+            database,
+            new AccountChange.AddToken(
+                database.Machine.Accounts.Revision,
+                new AccountToken(id, "ada", "for a test", null, verifier)
+            )
+        );
         AssertThere(database.Machine.Accounts);
 
         await database.ReopenAsync();
@@ -330,7 +365,15 @@ public sealed class AccountTests
     {
         await using TestDatabase database = await OpenAsync("read:t");
         string old = Convert.ToHexStringLower(database.Machine.Accounts.Accounts["ada"].Password!.ClientHash.Span);
-        await ChangeAsync(database, new AccountChange.Put(database.Machine.Accounts.Revision, "ada", AccountRights.None, Verifier.OfPassword("another one")));
+        await ChangeAsync(
+            database,
+            new AccountChange.Put(
+                database.Machine.Accounts.Revision,
+                "ada",
+                AccountRights.None,
+                Verifier.OfPassword("another one")
+            )
+        );
         string changed = Convert.ToHexStringLower(database.Machine.Accounts.Accounts["ada"].Password!.ClientHash.Span);
         Assert.Contains(changed, await ImageTextAsync(), StringComparison.Ordinal);
         await ChangeAsync(database, new AccountChange.Remove(database.Machine.Accounts.Revision, "ada"));
@@ -346,7 +389,13 @@ public sealed class AccountTests
     {
         await using TestDatabase database = await OpenAsync("read:t");
         (_, string id, Verifier verifier) = Credential.NewToken();
-        await ChangeAsync(database, new AccountChange.AddToken(database.Machine.Accounts.Revision, new AccountToken(id, "ada", "", null, verifier)));
+        await ChangeAsync(
+            database,
+            new AccountChange.AddToken(
+                database.Machine.Accounts.Revision,
+                new AccountToken(id, "ada", "", null, verifier)
+            )
+        );
 
         await ChangeAsync(database, new AccountChange.Remove(database.Machine.Accounts.Revision, "ada"));
 
@@ -359,7 +408,9 @@ public sealed class AccountTests
     {
         await using TestDatabase database = await OpenAsync("read:t,write,admin");
 
-        AccountList told = SqlWire.DecodeAccounts(await database.Machine.QueryAsync(SqlWire.EncodeAccountsQuery(), TestContext.Current.CancellationToken));
+        AccountList told = SqlWire.DecodeAccounts(
+            await database.Machine.QueryAsync(SqlWire.EncodeAccountsQuery(), TestContext.Current.CancellationToken)
+        );
 
         Account ada = Assert.Single(told.Accounts.Values);
         Assert.Equal(["admin", "write", "read:t"], ada.Rights.Names);
@@ -372,7 +423,14 @@ public sealed class AccountTests
     public void A_malformed_account_change_throws_only_a_format_exception()
     {
         var random = new SeededRandom(20261218);
-        byte[] sound = SqlWire.Encode(new AccountChange.Put(7, "ada", AccountRights.None.Change("read:t", isGranted: true)!, Verifier.OfSecret("x")))[2..];
+        byte[] sound = SqlWire.Encode(
+            new AccountChange.Put(
+                7,
+                "ada",
+                AccountRights.None.Change("read:t", isGranted: true)!,
+                Verifier.OfSecret("x")
+            )
+        )[2..];
         for (int round = 0; round < 20_000; round++)
         {
             byte[] bytes = sound[..random.Next(0, sound.Length)];
@@ -414,7 +472,10 @@ public sealed class AccountTests
         }
 
         Assert.Matches("Graft's|no such table: sqlite_dbpage|can't change", await database.RowsAsync(sql));
-        Assert.Matches("Graft's|isn't allowed|no such table: sqlite_dbpage", TestDatabase.Text(await database.ExecuteAsync(sql)));
+        Assert.Matches(
+            "Graft's|isn't allowed|no such table: sqlite_dbpage",
+            TestDatabase.Text(await database.ExecuteAsync(sql))
+        );
         Assert.Equal("ada", Assert.Single(database.Machine.Accounts.Accounts.Keys));
     }
 
@@ -429,7 +490,11 @@ public sealed class AccountTests
             await database.ExecuteAsync(made);
         }
 
-        Assert.DoesNotContain("user ada", await database.RowsAsync("PRAGMA integrity_check; SELECT * FROM leak; SELECT * FROM plain"), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "user ada",
+            await database.RowsAsync("PRAGMA integrity_check; SELECT * FROM leak; SELECT * FROM plain"),
+            StringComparison.Ordinal
+        );
         using var dump = new MemoryStream();
         await database.Machine.DumpAsync(dump, ["leak", "plain", "further"], TestContext.Current.CancellationToken);
         string text = System.Text.Encoding.UTF8.GetString(dump.ToArray());
@@ -442,8 +507,18 @@ public sealed class AccountTests
     {
         await using TestDatabase database = await OpenAsync("read:t");
 
-        Assert.Contains("name the columns", TestDatabase.Text(await database.ExecuteAsync("INSERT INTO listed SELECT * FROM sqlite_master")), StringComparison.Ordinal);
-        Assert.Null((await database.ExecuteAsync("INSERT INTO listed SELECT type, name, tbl_name, rootpage, sql FROM sqlite_master")).FirstFailure);
+        Assert.Contains(
+            "name the columns",
+            TestDatabase.Text(await database.ExecuteAsync("INSERT INTO listed SELECT * FROM sqlite_master")),
+            StringComparison.Ordinal
+        );
+        Assert.Null(
+            (
+                await database.ExecuteAsync(
+                    "INSERT INTO listed SELECT type, name, tbl_name, rootpage, sql FROM sqlite_master"
+                )
+            ).FirstFailure
+        );
         Assert.Equal("0", await database.RowsAsync("SELECT count(rootpage) FROM listed"));
     }
 
@@ -458,7 +533,9 @@ public sealed class AccountTests
     {
         TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(Schema);
-        AccountRights rights = permissions.Split(',').Aggregate(AccountRights.None, static (so, permission) => so.Change(permission, isGranted: true)!);
+        AccountRights rights = permissions
+            .Split(',')
+            .Aggregate(AccountRights.None, static (so, permission) => so.Change(permission, isGranted: true)!);
         await ChangeAsync(database, new AccountChange.Put(0, "ada", rights, AdasPassword.Value));
         return database;
     }
@@ -478,7 +555,8 @@ public sealed class AccountTests
     // Hashing a password takes about 100 ms, so do it once.
     private static readonly Lazy<Verifier> AdasPassword = new(static () => Verifier.OfPassword("correct horse"));
 
-    private static async Task ChangeAsync(TestDatabase database, AccountChange change) => Assert.Null((await ApplyAsync(database, change)).Refusal);
+    private static async Task ChangeAsync(TestDatabase database, AccountChange change) =>
+        Assert.Null((await ApplyAsync(database, change)).Refusal);
 
     private static async Task<SqlAnswer> ApplyAsync(TestDatabase database, AccountChange change)
     {

@@ -82,8 +82,9 @@ public sealed class CallbackGuardTests
         database.Machine.WriterFiles.InjectFault = static (call, _) =>
             call == VfsCall.Write ? throw new InvalidOperationException("injected") : 0;
 
-        SqliteException failed = await Assert.ThrowsAsync<SqliteException>(
-            () => database.ExecuteAsync("INSERT INTO t VALUES (2)"));
+        SqliteException failed = await Assert.ThrowsAsync<SqliteException>(() =>
+            database.ExecuteAsync("INSERT INTO t VALUES (2)")
+        );
 
         Assert.Contains("injected", failed.Message, StringComparison.Ordinal);
         Assert.True(database.Machine.WriterFiles.SawFailure);
@@ -94,7 +95,11 @@ public sealed class CallbackGuardTests
     private static unsafe SqliteConnection Open()
     {
         var connection = SqliteConnection.Open(
-            SqliteLibrary.Load(null), ":memory:", OpenFlags.ReadWrite | OpenFlags.Create, vfs: null);
+            SqliteLibrary.Load(null),
+            ":memory:",
+            OpenFlags.ReadWrite | OpenFlags.Create,
+            vfs: null
+        );
         fixed (byte* name = "fail\0"u8)
         {
             connection.Library.CreateFunctionV2(connection.Handle, name, 1, Utf8, 0, &Fail, 0, 0, 0);

@@ -11,8 +11,12 @@ public sealed class ChangedPagesTests
     [Fact]
     public async Task AStatementThatChangesMoreThanTheCacheHoldsWritesNothingBeforeTheCommitAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Inline = false });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE t(a)");
         long before = WalBytes(database);
 
@@ -28,7 +32,11 @@ public sealed class ChangedPagesTests
     public void Sqlite_honors_a_spill_limit_whose_lowest_byte_is_zero()
     {
         using var connection = SqliteConnection.Open(
-            SqliteLibrary.Load(path: null), ":memory:", OpenFlags.ReadWrite | OpenFlags.Create, vfs: null);
+            SqliteLibrary.Load(path: null),
+            ":memory:",
+            OpenFlags.ReadWrite | OpenFlags.Create,
+            vfs: null
+        );
 
         ChangedPages.Limit(connection, ChangedPages.ShareOf(writers: 1));
 

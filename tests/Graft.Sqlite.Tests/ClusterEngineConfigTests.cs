@@ -40,11 +40,22 @@ public sealed class ClusterEngineConfigTests
     [Fact]
     public async Task A_node_without_a_foreign_key_setting_uses_the_clusters_bootstrap_setting()
     {
-        await using TestDatabase founder = await TestDatabase.OpenAsync(static options => options with { ForeignKeys = false });
+        await using TestDatabase founder = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                ForeignKeys = false,
+            }
+        );
         await founder.ExecuteAsync("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE t(p REFERENCES p)");
 
         // Restart the first node without the setting, and join a second one with an empty disk.
-        await founder.ReopenAsync(static options => new SqliteOptions { Directory = options.Directory, Inline = true, Time = options.Time, DigestBytesPerSecond = long.MaxValue });
+        await founder.ReopenAsync(static options => new SqliteOptions
+        {
+            Directory = options.Directory,
+            Inline = true,
+            Time = options.Time,
+            DigestBytesPerSecond = long.MaxValue,
+        });
         await using TestDatabase joined = await TestDatabase.OpenAsync(agrees: false);
         Assert.Null((await joined.AgreeAsync(founder.Machine.Proposal)).Refusal);
         await joined.ExecuteAsync("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE t(p REFERENCES p)");
@@ -78,9 +89,18 @@ public sealed class ClusterEngineConfigTests
         await database.ExecuteAsync("CREATE TABLE t(a)");
         string path = Assert.Single(Directory.GetFiles(database.Directory, "state-*.db"));
         await database.Machine.DisposeAsync();
-        using (SqliteConnection other = SqliteConnection.Open(SqliteLibrary.Load(null), path, OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null))
+        using (
+            SqliteConnection other = SqliteConnection.Open(
+                SqliteLibrary.Load(null),
+                path,
+                OpenFlags.ReadWrite | OpenFlags.NoMutex,
+                vfs: null
+            )
+        )
         {
-            other.Execute("PRAGMA writable_schema=ON; UPDATE sqlite_master SET sql='CREATE TABLE t(a) NEWER' WHERE name='t'");
+            other.Execute(
+                "PRAGMA writable_schema=ON; UPDATE sqlite_master SET sql='CREATE TABLE t(a) NEWER' WHERE name='t'"
+            );
         }
 
         SqliteLibraryException told = await Assert.ThrowsAsync<SqliteLibraryException>(() => database.ReopenAsync());
@@ -92,8 +112,20 @@ public sealed class ClusterEngineConfigTests
     public void FingerprintsTellSettingsApartAndAreOtherwiseTheSame()
     {
         SqliteLibrary library = SqliteLibrary.Load(null);
-        Fingerprint[] all = [.. SqlRules.All.SelectMany(rules => new[] { FingerprintProbe.Of(library, foreignKeys: true, rules), FingerprintProbe.Of(library, foreignKeys: false, rules) })];
+        Fingerprint[] all =
+        [
+            .. SqlRules.All.SelectMany(rules =>
+                new[]
+                {
+                    FingerprintProbe.Of(library, foreignKeys: true, rules),
+                    FingerprintProbe.Of(library, foreignKeys: false, rules),
+                }
+            ),
+        ];
         Assert.Equal(all[0], FingerprintProbe.Of(library, foreignKeys: true, SqlRules.First));
-        Assert.Equal(2 * SqlRules.All.Count, all.Select(static one => one.Value).Distinct(StringComparer.Ordinal).Count());
+        Assert.Equal(
+            2 * SqlRules.All.Count,
+            all.Select(static one => one.Value).Distinct(StringComparer.Ordinal).Count()
+        );
     }
 }

@@ -9,193 +9,242 @@ namespace Graft.Sqlite.Tests;
 public sealed class ClusterTests
 {
     [Fact]
-    public void EveryNodeServesWritesAndReads() => Play(static async (world, at) =>
-    {
-        await world.StartThreeAsync();
-        SqliteDatabase a = at("a");
-        SqliteDatabase b = at("b");
-        SqliteDatabase c = at("c");
-        await WriteAsync(a, "CREATE TABLE t(id INTEGER PRIMARY KEY, at DEFAULT CURRENT_TIMESTAMP, r DEFAULT (random()))");
-        SqlWritten written = await WriteAsync(b, "INSERT INTO t(id) VALUES (1), (2) RETURNING id");
-        Assert.Equal("1\n2", TestDatabase.Text(written.Answer));
-        Assert.Equal("2", await TextAsync(c, "SELECT count(*) FROM t"));
-        Assert.Equal("2", await TextAsync(c, "SELECT count(*) FROM t", ReadConsistency.AtLeast(written.Index)));
-        string[] all = [await TextAsync(a, "SELECT * FROM t"), await TextAsync(b, "SELECT * FROM t"), await TextAsync(c, "SELECT * FROM t")];
-        Assert.Single(all.Distinct(StringComparer.Ordinal));
-    });
+    public void EveryNodeServesWritesAndReads() =>
+        Play(
+            static async (world, at) =>
+            {
+                await world.StartThreeAsync();
+                SqliteDatabase a = at("a");
+                SqliteDatabase b = at("b");
+                SqliteDatabase c = at("c");
+                await WriteAsync(
+                    a,
+                    "CREATE TABLE t(id INTEGER PRIMARY KEY, at DEFAULT CURRENT_TIMESTAMP, r DEFAULT (random()))"
+                );
+                SqlWritten written = await WriteAsync(b, "INSERT INTO t(id) VALUES (1), (2) RETURNING id");
+                Assert.Equal("1\n2", TestDatabase.Text(written.Answer));
+                Assert.Equal("2", await TextAsync(c, "SELECT count(*) FROM t"));
+                Assert.Equal("2", await TextAsync(c, "SELECT count(*) FROM t", ReadConsistency.AtLeast(written.Index)));
+                string[] all =
+                [
+                    await TextAsync(a, "SELECT * FROM t"),
+                    await TextAsync(b, "SELECT * FROM t"),
+                    await TextAsync(c, "SELECT * FROM t"),
+                ];
+                Assert.Single(all.Distinct(StringComparer.Ordinal));
+            }
+        );
 
     [Fact]
-    public void A_node_that_was_down_catches_up_from_a_snapshot() => Play(
-        static async (world, at) =>
-        {
-            await world.StartThreeAsync();
-            SqliteDatabase a = at("a");
-            await WriteAsync(a, "CREATE TABLE t(id INTEGER PRIMARY KEY, r DEFAULT (random()))");
-            await world.StopAsync("c");
-            for (int i = 0; i < 40; i++)
+    public void A_node_that_was_down_catches_up_from_a_snapshot() =>
+        Play(
+            static async (world, at) =>
             {
-                await WriteAsync(at("a"), "INSERT INTO t DEFAULT VALUES");
-            }
+                await world.StartThreeAsync();
+                SqliteDatabase a = at("a");
+                await WriteAsync(a, "CREATE TABLE t(id INTEGER PRIMARY KEY, r DEFAULT (random()))");
+                await world.StopAsync("c");
+                for (int i = 0; i < 40; i++)
+                {
+                    await WriteAsync(at("a"), "INSERT INTO t DEFAULT VALUES");
+                }
 
-            await world.Nodes["a"].Group().TakeSnapshotAsync();
-            await world.Nodes["b"].Group().TakeSnapshotAsync();
-            await world.StartAsync("c", "a");
-            Assert.Equal("40", await TextAsync(at("c"), "SELECT count(*) FROM t"));
-            Assert.Equal(await TextAsync(at("a"), "SELECT * FROM t"), await TextAsync(at("c"), "SELECT * FROM t"));
+                await world.Nodes["a"].Group().TakeSnapshotAsync();
+                await world.Nodes["b"].Group().TakeSnapshotAsync();
+                await world.StartAsync("c", "a");
+                Assert.Equal("40", await TextAsync(at("c"), "SELECT count(*) FROM t"));
+                Assert.Equal(await TextAsync(at("a"), "SELECT * FROM t"), await TextAsync(at("c"), "SELECT * FROM t"));
 
-            // The node resumes from the installed snapshot after a restart.
-            await WriteAsync(at("c"), "INSERT INTO t DEFAULT VALUES");
-            await world.StopAsync("c");
-            await world.StartAsync("c", "a");
-            Assert.Equal("41", await TextAsync(at("c"), "SELECT count(*) FROM t"));
-            Assert.Null(at("c").Group.Halted);
-        },
-        trailing: 5);
+                // The node resumes from the installed snapshot after a restart.
+                await WriteAsync(at("c"), "INSERT INTO t DEFAULT VALUES");
+                await world.StopAsync("c");
+                await world.StartAsync("c", "a");
+                Assert.Equal("41", await TextAsync(at("c"), "SELECT count(*) FROM t"));
+                Assert.Null(at("c").Group.Halted);
+            },
+            trailing: 5
+        );
 
     /// <summary>Members running the first release would treat the command as corrupt.</summary>
     [Fact]
-    public void An_expected_row_count_is_rejected_until_all_members_support_it() => Play(
-        static async (world, at, _) =>
-        {
-            await world.StartThreeAsync();
-            SqliteDatabase a = at("a");
-            await WriteAsync(a, "CREATE TABLE t(a)");
-            var request = new SqlRequest([new SqlStatement("DELETE FROM t") { ExpectedRowCount = 0 }]);
+    public void An_expected_row_count_is_rejected_until_all_members_support_it() =>
+        Play(
+            static async (world, at, _) =>
+            {
+                await world.StartThreeAsync();
+                SqliteDatabase a = at("a");
+                await WriteAsync(a, "CREATE TABLE t(a)");
+                var request = new SqlRequest([new SqlStatement("DELETE FROM t") { ExpectedRowCount = 0 }]);
 
-            RejectedException refused = await Assert.ThrowsAsync<RejectedException>(
-                async () => await a.ExecuteAsync(request, default, TestContext.Current.CancellationToken));
+                RejectedException refused = await Assert.ThrowsAsync<RejectedException>(async () =>
+                    await a.ExecuteAsync(request, default, TestContext.Current.CancellationToken)
+                );
 
-            Assert.Contains("once all nodes run a release that knows it", refused.Message, StringComparison.Ordinal);
-        },
-        rules: SqlRules.First);
+                Assert.Contains(
+                    "once all nodes run a release that knows it",
+                    refused.Message,
+                    StringComparison.Ordinal
+                );
+            },
+            rules: SqlRules.First
+        );
 
     [Fact]
-    public void AWriteInASessionIsRunOnceHoweverOftenItIsSent() => Play(static async (world, at) =>
-    {
-        await world.StartThreeAsync();
-        SqliteDatabase a = at("a");
-        SqliteDatabase b = at("b");
-        await WriteAsync(a, "CREATE TABLE t(id INTEGER PRIMARY KEY)");
-        ulong session = await a.Group.OpenSessionAsync(TimeSpan.FromHours(1));
-        var options = new WriteOptions { Session = session, Sequence = 1 };
-        SqlWritten first = await WriteAsync(a, "INSERT INTO t DEFAULT VALUES RETURNING id", options);
-        SqlWritten again = await WriteAsync(b, "INSERT INTO t DEFAULT VALUES RETURNING id", options);
-        Assert.Equal(TestDatabase.Text(first.Answer), TestDatabase.Text(again.Answer));
-        Assert.Equal("1", await TextAsync(b, "SELECT count(*) FROM t"));
-    });
+    public void AWriteInASessionIsRunOnceHoweverOftenItIsSent() =>
+        Play(
+            static async (world, at) =>
+            {
+                await world.StartThreeAsync();
+                SqliteDatabase a = at("a");
+                SqliteDatabase b = at("b");
+                await WriteAsync(a, "CREATE TABLE t(id INTEGER PRIMARY KEY)");
+                ulong session = await a.Group.OpenSessionAsync(TimeSpan.FromHours(1));
+                var options = new WriteOptions { Session = session, Sequence = 1 };
+                SqlWritten first = await WriteAsync(a, "INSERT INTO t DEFAULT VALUES RETURNING id", options);
+                SqlWritten again = await WriteAsync(b, "INSERT INTO t DEFAULT VALUES RETURNING id", options);
+                Assert.Equal(TestDatabase.Text(first.Answer), TestDatabase.Text(again.Answer));
+                Assert.Equal("1", await TextAsync(b, "SELECT count(*) FROM t"));
+            }
+        );
 
     [Fact]
-    public void TheFirstTimeZoneThatANodeProposesIsThatOfAllNodes() => Play(
-        static async (world, at, _) =>
-        {
-            await world.StartThreeAsync();
-            const string Noon = "SELECT time('2026-07-01 12:00', 'localtime')";
-            Assert.Equal("'14:00:00'", TestDatabase.Text((await WriteAsync(at("b"), Noon)).Answer));
-            await at("a").AgreeAsync(cancellation: TestContext.Current.CancellationToken);
-            foreach (string name in (string[])["a", "b", "c"])
+    public void TheFirstTimeZoneThatANodeProposesIsThatOfAllNodes() =>
+        Play(
+            static async (world, at, _) =>
             {
-                Assert.Equal("'14:00:00'", await TextAsync(at(name), Noon));
-            }
+                await world.StartThreeAsync();
+                const string Noon = "SELECT time('2026-07-01 12:00', 'localtime')";
+                Assert.Equal("'14:00:00'", TestDatabase.Text((await WriteAsync(at("b"), Noon)).Answer));
+                await at("a").AgreeAsync(cancellation: TestContext.Current.CancellationToken);
+                foreach (string name in (string[])["a", "b", "c"])
+                {
+                    Assert.Equal("'14:00:00'", await TextAsync(at(name), Noon));
+                }
 
-            await at("c").SetTimeZoneAsync(SqlTimeZone.Find("+05:30"), cancellation: TestContext.Current.CancellationToken);
+                await at("c")
+                    .SetTimeZoneAsync(SqlTimeZone.Find("+05:30"), cancellation: TestContext.Current.CancellationToken);
 
-            foreach (string name in (string[])["a", "b", "c"])
-            {
-                Assert.Equal("'17:30:00'", await TextAsync(at(name), Noon));
-            }
-        },
-        zoneOf: static name => SqlTimeZone.Find(name == "b" ? "+02:00" : "+09:00"));
+                foreach (string name in (string[])["a", "b", "c"])
+                {
+                    Assert.Equal("'17:30:00'", await TextAsync(at(name), Noon));
+                }
+            },
+            zoneOf: static name => SqlTimeZone.Find(name == "b" ? "+02:00" : "+09:00")
+        );
 
     [Fact]
-    public void A_load_continues_after_a_leader_change() => Play(static async (world, at) =>
-    {
-        world.FlushTime = static _ => TimeSpan.FromMilliseconds(20);
-
-        // A chunk is half a megabyte.
-        world.Configure = static (_, options) => (options.SegmentBytes, options.LogCacheBytes, options.CommandBytesMax) = (8 << 20, 8 << 20, 600 << 10);
-        await world.StartThreeAsync();
-        string leader = world.Nodes.Single(static node => node.Value.Group().IsLeader).Key;
-        string[] others = [.. world.Nodes.Keys.Where(name => name != leader)];
-        await WriteAsync(at(leader), "CREATE TABLE t(a); INSERT INTO t VALUES (zeroblob(1000000)), (zeroblob(1000000)), (zeroblob(1000000))");
-        using var file = new MemoryStream();
-        await at(leader).Group.WaitAsync(ReadConsistency.Local, default, CancellationToken.None);
-        await at(leader).Machine.BackupAsync(file, vacuum: false, CancellationToken.None);
-        file.Position = 0;
-        await WriteAsync(at(leader), "DELETE FROM t");
-
-        SqlWritten loaded = await at(others[0]).LoadAsync(file, TimeSpan.FromHours(1), new Told(bytes =>
-        {
-            if (bytes >= 1_000_000)
+    public void A_load_continues_after_a_leader_change() =>
+        Play(
+            static async (world, at) =>
             {
-                _ = CutAsync();
+                world.FlushTime = static _ => TimeSpan.FromMilliseconds(20);
+
+                // A chunk is half a megabyte.
+                world.Configure = static (_, options) =>
+                    (options.SegmentBytes, options.LogCacheBytes, options.CommandBytesMax) = (
+                        8 << 20,
+                        8 << 20,
+                        600 << 10
+                    );
+                await world.StartThreeAsync();
+                string leader = world.Nodes.Single(static node => node.Value.Group().IsLeader).Key;
+                string[] others = [.. world.Nodes.Keys.Where(name => name != leader)];
+                await WriteAsync(
+                    at(leader),
+                    "CREATE TABLE t(a); INSERT INTO t VALUES (zeroblob(1000000)), (zeroblob(1000000)), (zeroblob(1000000))"
+                );
+                using var file = new MemoryStream();
+                await at(leader).Group.WaitAsync(ReadConsistency.Local, default, CancellationToken.None);
+                await at(leader).Machine.BackupAsync(file, vacuum: false, CancellationToken.None);
+                file.Position = 0;
+                await WriteAsync(at(leader), "DELETE FROM t");
+
+                SqlWritten loaded = await at(others[0])
+                    .LoadAsync(
+                        file,
+                        TimeSpan.FromHours(1),
+                        new Told(bytes =>
+                        {
+                            if (bytes >= 1_000_000)
+                            {
+                                _ = CutAsync();
+                            }
+                        }),
+                        CancellationToken.None
+                    );
+
+                // Partition while the next chunk is being flushed, so that its outcome is unknown.
+                async Task CutAsync()
+                {
+                    await Task.Delay(TimeSpan.FromMilliseconds(10), world.World.Time, CancellationToken.None);
+                    Array.ForEach(others, other => world.Network.Cut(leader, other));
+                }
+
+                Assert.Null(loaded.Answer.Refusal);
+                Assert.Equal("3|3000000", await TextAsync(at(others[1]), "SELECT count(*), sum(length(a)) FROM t"));
             }
-        }), CancellationToken.None);
-
-        // Partition while the next chunk is being flushed, so that its outcome is unknown.
-        async Task CutAsync()
-        {
-            await Task.Delay(TimeSpan.FromMilliseconds(10), world.World.Time, CancellationToken.None);
-            Array.ForEach(others, other => world.Network.Cut(leader, other));
-        }
-
-        Assert.Null(loaded.Answer.Refusal);
-        Assert.Equal("3|3000000", await TextAsync(at(others[1]), "SELECT count(*), sum(length(a)) FROM t"));
-    });
+        );
 
     /// <summary>
     /// First-release nodes renumber the rows of a database with a different page size, so the file is sent with their
     /// page size.
     /// </summary>
     [Fact]
-    public void ALoadKeepsRowIdsWhileTheFirstRulesAreInForce() => Play(
-        static async (world, at, _) =>
-        {
-            await world.StartThreeAsync();
-            using var file = new MemoryStream(LoadedDatabaseTests.Make("PRAGMA page_size=1024"));
-            long told = 0;
-
-            SqlWritten loaded = await at("b").LoadAsync(file, TimeSpan.FromHours(1), new Told(bytes => told = bytes), CancellationToken.None);
-
-            Assert.Null(loaded.Answer.Refusal);
-            Assert.Equal(file.Length, told);
-            foreach (string name in world.Nodes.Keys)
+    public void ALoadKeepsRowIdsWhileTheFirstRulesAreInForce() =>
+        Play(
+            static async (world, at, _) =>
             {
-                Assert.Equal(LoadedDatabaseTests.Kept, await TextAsync(at(name), LoadedDatabaseTests.Rows));
-            }
-        },
-        rules: SqlRules.First);
+                await world.StartThreeAsync();
+                using var file = new MemoryStream(LoadedDatabaseTests.Make("PRAGMA page_size=1024"));
+                long told = 0;
+
+                SqlWritten loaded = await at("b")
+                    .LoadAsync(file, TimeSpan.FromHours(1), new Told(bytes => told = bytes), CancellationToken.None);
+
+                Assert.Null(loaded.Answer.Refusal);
+                Assert.Equal(file.Length, told);
+                foreach (string name in world.Nodes.Keys)
+                {
+                    Assert.Equal(LoadedDatabaseTests.Kept, await TextAsync(at(name), LoadedDatabaseTests.Rows));
+                }
+            },
+            rules: SqlRules.First
+        );
 
     [Fact]
-    public void ADatabaseThatDiffersFromTwoOthersIsReplacedAndKeptAside() => Play(static async (world, at, root) =>
-    {
-        world.Configure = static (_, options) => options.CompareInterval = TimeSpan.FromSeconds(30);
-        await world.StartThreeAsync();
-        await WriteAsync(at("a"), "CREATE TABLE t(x); INSERT INTO t VALUES ('right')");
-        SqliteDatabase wrong = at("c");
-        Assert.Equal("'right'", await TextAsync(wrong, "SELECT x FROM t"));
-        await BendAsync(wrong, "UPDATE t SET x='wrong'");
-        Assert.Equal("'wrong'", await TextAsync(wrong, "SELECT x FROM t"));
-        await WriteAsync(at("a"), "INSERT INTO t VALUES ('later')");
+    public void ADatabaseThatDiffersFromTwoOthersIsReplacedAndKeptAside() =>
+        Play(
+            static async (world, at, root) =>
+            {
+                world.Configure = static (_, options) => options.CompareInterval = TimeSpan.FromSeconds(30);
+                await world.StartThreeAsync();
+                await WriteAsync(at("a"), "CREATE TABLE t(x); INSERT INTO t VALUES ('right')");
+                SqliteDatabase wrong = at("c");
+                Assert.Equal("'right'", await TextAsync(wrong, "SELECT x FROM t"));
+                await BendAsync(wrong, "UPDATE t SET x='wrong'");
+                Assert.Equal("'wrong'", await TextAsync(wrong, "SELECT x FROM t"));
+                await WriteAsync(at("a"), "INSERT INTO t VALUES ('later')");
 
-        await world.World.UntilAsync(() => wrong.Group.Halted is not null, "it's found");
-        await world.World.UntilAsync(() => wrong.Group.Halted is null, "it's replaced");
+                await world.World.UntilAsync(() => wrong.Group.Halted is not null, "it's found");
+                await world.World.UntilAsync(() => wrong.Group.Halted is null, "it's replaced");
 
-        Assert.Equal("'right'\n'later'", await TextAsync(wrong, "SELECT x FROM t"));
-        string aside = Path.Combine(root, "c", "g1", "wrong.db");
-        using (DatabaseFile kept = DatabaseFile.Open(aside))
-        using (var dump = new StringWriter())
-        {
-            kept.Dump(dump, ["t"]);
-            Assert.Contains("'wrong'", dump.ToString(), StringComparison.Ordinal);
-        }
+                Assert.Equal("'right'\n'later'", await TextAsync(wrong, "SELECT x FROM t"));
+                string aside = Path.Combine(root, "c", "g1", "wrong.db");
+                using (DatabaseFile kept = DatabaseFile.Open(aside))
+                using (var dump = new StringWriter())
+                {
+                    kept.Dump(dump, ["t"]);
+                    Assert.Contains("'wrong'", dump.ToString(), StringComparison.Ordinal);
+                }
 
-        // After a restart, the node resumes from the replacement and retains the diverged file.
-        await world.StopAsync("c");
-        await world.StartAsync("c", "a");
-        await WriteAsync(at("c"), "INSERT INTO t VALUES ('last')");
-        Assert.Equal("'right'\n'later'\n'last'", await TextAsync(at("c"), "SELECT x FROM t"));
-        Assert.True(File.Exists(aside));
-    });
+                // After a restart, the node resumes from the replacement and retains the diverged file.
+                await world.StopAsync("c");
+                await world.StartAsync("c", "a");
+                await WriteAsync(at("c"), "INSERT INTO t VALUES ('last')");
+                Assert.Equal("'right'\n'later'\n'last'", await TextAsync(at("c"), "SELECT x FROM t"));
+                Assert.True(File.Exists(aside));
+            }
+        );
 
     // Simulates this node alone applying an entry differently.
     private static async Task BendAsync(SqliteDatabase database, string sql)
@@ -211,78 +260,96 @@ public sealed class ClusterTests
     [InlineData(28_800)]
     [InlineData(90)]
     [InlineData(31_536_000)]
-    public void Now_recovers_after_a_fast_clock_is_corrected(int seconds) => Play(async (world, at) =>
-    {
-        SkewedTime clock = await StartAheadAsync(world, at, seconds);
+    public void Now_recovers_after_a_fast_clock_is_corrected(int seconds) =>
+        Play(
+            async (world, at) =>
+            {
+                SkewedTime clock = await StartAheadAsync(world, at, seconds);
 
-        List<string> expected = await WriteEachSecondAsync(world, at);
-        await world.StopAsync("a");
-        await world.StartAsync("a");
-        expected.AddRange(await WriteEachSecondAsync(world, at));
+                List<string> expected = await WriteEachSecondAsync(world, at);
+                await world.StopAsync("a");
+                await world.StartAsync("a");
+                expected.AddRange(await WriteEachSecondAsync(world, at));
 
-        Assert.Equal(TimeSpan.Zero, clock.Skew);
-        Assert.Equal(expected, (await TextAsync(at("a"), "SELECT at FROM t WHERE rowid > 1")).Split('\n'));
-    });
+                Assert.Equal(TimeSpan.Zero, clock.Skew);
+                Assert.Equal(expected, (await TextAsync(at("a"), "SELECT at FROM t WHERE rowid > 1")).Split('\n'));
+            }
+        );
 
     [Theory]
     [InlineData(90, 10, true)]
     [InlineData(90, 60, true)]
     [InlineData(600, 10, false)]
     public void NowDoesNotJumpAheadWhenACorrectedClockReachesTheTimeOfTheLog(int seconds, int bound, bool isBusy) =>
-        Play(async (world, at) =>
-        {
-            Action<string, NodeOptions>? configure = world.Configure;
-            world.Configure = (name, options) =>
+        Play(
+            async (world, at) =>
             {
-                configure?.Invoke(name, options);
-                options.ClockBound = TimeSpan.FromSeconds(bound);
-            };
-            await StartAheadAsync(world, at, seconds);
-            await WriteAsync(at("a"), "CREATE TABLE e(sent, at DEFAULT (unixepoch()))");
+                Action<string, NodeOptions>? configure = world.Configure;
+                world.Configure = (name, options) =>
+                {
+                    configure?.Invoke(name, options);
+                    options.ClockBound = TimeSpan.FromSeconds(bound);
+                };
+                await StartAheadAsync(world, at, seconds);
+                await WriteAsync(at("a"), "CREATE TABLE e(sent, at DEFAULT (unixepoch()))");
 
-            await world.World.DelayAsync(TimeSpan.FromSeconds(isBusy ? 0 : seconds - 8));
-            for (int i = 0; i < 36; i++)
-            {
-                await world.World.DelayAsync(TimeSpan.FromSeconds(3));
-                await WriteAsync(
-                    at("a"), $"INSERT INTO e(sent) VALUES ({world.World.Time.GetUtcNow().ToUnixTimeSeconds()})");
+                await world.World.DelayAsync(TimeSpan.FromSeconds(isBusy ? 0 : seconds - 8));
+                for (int i = 0; i < 36; i++)
+                {
+                    await world.World.DelayAsync(TimeSpan.FromSeconds(3));
+                    await WriteAsync(
+                        at("a"),
+                        $"INSERT INTO e(sent) VALUES ({world.World.Time.GetUtcNow().ToUnixTimeSeconds()})"
+                    );
+                }
+
+                Assert.Equal(
+                    "",
+                    await TextAsync(at("a"), "SELECT at - sent FROM e WHERE at - sent NOT BETWEEN 0 AND 10")
+                );
+                Assert.Equal("0", await TextAsync(at("a"), "SELECT at - sent FROM e ORDER BY rowid DESC LIMIT 1"));
             }
-
-            Assert.Equal("", await TextAsync(at("a"), "SELECT at - sent FROM e WHERE at - sent NOT BETWEEN 0 AND 10"));
-            Assert.Equal("0", await TextAsync(at("a"), "SELECT at - sent FROM e ORDER BY rowid DESC LIMIT 1"));
-        });
+        );
 
     [Fact]
-    public void A_transaction_begun_after_a_clock_correction_commits() => Play(static async (world, at) =>
-    {
-        await StartAheadAsync(world, at, seconds: 28_800);
+    public void A_transaction_begun_after_a_clock_correction_commits() =>
+        Play(
+            static async (world, at) =>
+            {
+                await StartAheadAsync(world, at, seconds: 28_800);
 
-        await using SqlTransaction transaction = await at("a").BeginAsync(cancellation: CancellationToken.None);
-        await transaction.ExecuteAsync(TestDatabase.Request("INSERT INTO t DEFAULT VALUES"), CancellationToken.None);
-        await transaction.CommitAsync(cancellation: CancellationToken.None);
+                await using SqlTransaction transaction = await at("a").BeginAsync(cancellation: CancellationToken.None);
+                await transaction.ExecuteAsync(
+                    TestDatabase.Request("INSERT INTO t DEFAULT VALUES"),
+                    CancellationToken.None
+                );
+                await transaction.CommitAsync(cancellation: CancellationToken.None);
 
-        Assert.Equal(
-            $"'{world.World.Time.GetUtcNow():yyyy-MM-dd HH:mm:ss}'",
-            await TextAsync(at("a"), "SELECT at FROM t WHERE rowid=2"));
-    });
+                Assert.Equal(
+                    $"'{world.World.Time.GetUtcNow():yyyy-MM-dd HH:mm:ss}'",
+                    await TextAsync(at("a"), "SELECT at FROM t WHERE rowid=2")
+                );
+            }
+        );
 
     /// <summary>Members running earlier releases give SQL a time that never decreases.</summary>
     [Fact]
-    public void Under_rule_set_2_now_advances_slowly_after_a_clock_correction() => Play(
-        static async (world, at, _) =>
-        {
-            await StartAheadAsync(world, at, seconds: 28_800);
+    public void Under_rule_set_2_now_advances_slowly_after_a_clock_correction() =>
+        Play(
+            static async (world, at, _) =>
+            {
+                await StartAheadAsync(world, at, seconds: 28_800);
 
-            await WriteEachSecondAsync(world, at);
+                await WriteEachSecondAsync(world, at);
 
-            string[] times = (await TextAsync(at("a"), "SELECT at FROM t")).Split('\n');
-            Assert.Equal(3, times.Distinct(StringComparer.Ordinal).Count());
-            Assert.Equal(times.Order(StringComparer.Ordinal), times);
-        },
-        rules: SqlRules.Second);
+                string[] times = (await TextAsync(at("a"), "SELECT at FROM t")).Split('\n');
+                Assert.Equal(3, times.Distinct(StringComparer.Ordinal).Count());
+                Assert.Equal(times.Order(StringComparer.Ordinal), times);
+            },
+            rules: SqlRules.Second
+        );
 
-    private static async Task<SkewedTime> StartAheadAsync(
-        NodeWorld world, Func<string, SqliteDatabase> at, int seconds)
+    private static async Task<SkewedTime> StartAheadAsync(NodeWorld world, Func<string, SqliteDatabase> at, int seconds)
     {
         var clock = new SkewedTime(world.World.Time, TimeSpan.FromSeconds(seconds));
         world.Clock = _ => clock;
@@ -306,11 +373,27 @@ public sealed class ClusterTests
         return times;
     }
 
-    private static async Task<SqlWritten> WriteAsync(SqliteDatabase database, string sql, WriteOptions options = default) =>
-        await database.ExecuteAsync(TestDatabase.Request(sql), options, CancellationToken.None);
+    private static async Task<SqlWritten> WriteAsync(
+        SqliteDatabase database,
+        string sql,
+        WriteOptions options = default
+    ) => await database.ExecuteAsync(TestDatabase.Request(sql), options, CancellationToken.None);
 
-    private static async Task<string> TextAsync(SqliteDatabase database, string sql, ReadConsistency consistency = default) =>
-        TestDatabase.Text((await database.QueryAsync(new SqlQuery([new SqlStatement(sql)]), consistency, default, CancellationToken.None)).Answer);
+    private static async Task<string> TextAsync(
+        SqliteDatabase database,
+        string sql,
+        ReadConsistency consistency = default
+    ) =>
+        TestDatabase.Text(
+            (
+                await database.QueryAsync(
+                    new SqlQuery([new SqlStatement(sql)]),
+                    consistency,
+                    default,
+                    CancellationToken.None
+                )
+            ).Answer
+        );
 
     /// <summary>Runs a scenario on simulated nodes with databases.</summary>
     internal static void Play(Func<NodeWorld, Func<string, SqliteDatabase>, Task> story, ulong trailing = 10_000) =>
@@ -320,7 +403,8 @@ public sealed class ClusterTests
         Func<NodeWorld, Func<string, SqliteDatabase>, string, Task> story,
         ulong trailing = 10_000,
         SqlRules? rules = null,
-        Func<string, SqlTimeZone>? zoneOf = null)
+        Func<string, SqlTimeZone>? zoneOf = null
+    )
     {
         string root = TestDatabase.NewRoot();
         var machines = new Dictionary<string, SqliteStateMachine>(StringComparer.Ordinal);
@@ -329,14 +413,17 @@ public sealed class ClusterTests
             NodeWorld.Play(async world =>
             {
                 world.TrailingEntries = trailing;
-                world.Around = (name, _) => machines[name] = new SqliteStateMachine(new SqliteOptions
-                {
-                    Directory = Path.Combine(root, name),
-                    Inline = true,
-                    Time = world.Clock(world.World.Time),
-                    Rules = rules ?? SqlRules.Newest,
-                    TimeZone = zoneOf?.Invoke(name),
-                });
+                world.Around = (name, _) =>
+                    machines[name] = new SqliteStateMachine(
+                        new SqliteOptions
+                        {
+                            Directory = Path.Combine(root, name),
+                            Inline = true,
+                            Time = world.Clock(world.World.Time),
+                            Rules = rules ?? SqlRules.Newest,
+                            TimeZone = zoneOf?.Invoke(name),
+                        }
+                    );
                 await story(world, name => new SqliteDatabase(world.Nodes[name].Group(), machines[name]), root);
             });
         }

@@ -8,8 +8,7 @@ namespace Graft.Sqlite.Tests;
 /// </summary>
 public sealed class CollectingFunctionTests
 {
-    private const string Rows =
-        """
+    private const string Rows = """
         WITH t(i, k, v) AS (VALUES
             (1, 'a', NULL), (2, 'b', 42), (3, NULL, 'gone'), (4, 'ä"\/', -1.5), (5, '', 1e300),
             (6, 7, char(0, 1, 8, 9, 10, 11, 12, 13, 31, 32, 34, 39, 92, 127, 128, 0x1F600)),
@@ -26,43 +25,43 @@ public sealed class CollectingFunctionTests
     private const string Ahead = "OVER (ORDER BY i ROWS BETWEEN 3 FOLLOWING AND 4 FOLLOWING)";
 
     public static TheoryData<string> Statements =>
-    [
-        "SELECT json_group_array(v), json_group_object(k, v) FROM t",
-        "SELECT hex(jsonb_group_array(v)), hex(jsonb_group_object(k, v)) FROM t",
-        "SELECT json_group_array(v ORDER BY i DESC), json_group_array(DISTINCT k) FROM t",
-        "SELECT json_group_array(v) FILTER (WHERE i > 99), json_group_object(k, v) FILTER (WHERE i > 99) FROM t",
-        "SELECT json_group_object(k, v) FILTER (WHERE k IS NULL) FROM t",
-        "SELECT hex(jsonb_group_array(v)), hex(jsonb_group_object(k, v)) FROM t WHERE i > 99",
-        "SELECT json_array(json_group_array(v), 1, jsonb_group_array(v)) FROM t",
-        "SELECT json_array(jsonb_group_array(v), jsonb_group_object(k, v)) FROM t WHERE i > 99",
-        "SELECT json_group_array(json_object('k', k, 'v', v)) FROM t",
-        "SELECT json_group_array(json_array(k, v, i)) FROM t",
-        "SELECT hex(jsonb_array(k, v, i)), hex(jsonb_object('k', k, 'v', v)) FROM t",
-        "SELECT json_pretty(json_array(k, v, json_array(i, json_object('a', i, 'b', '[,]')))) FROM t",
-        "SELECT json_pretty(json_array(k, json('[]'), json('{}'), json_array(v)), k) FROM t",
-        "SELECT concat(k, v, i), concat_ws(k, v, i, NULL, v), concat_ws(', ', k, v, i) FROM t",
-        $"SELECT json_group_array(v) {Window}, json_group_object(k, v) {Window} FROM t",
-        $"SELECT hex(jsonb_group_array(v) {Window}), hex(jsonb_group_object(k, v) {Window}) FROM t",
-        $"SELECT json_group_array(v) {Ahead}, json_group_object(k, v) {Ahead} FROM t",
-        "SELECT json_group_array(json_array(v)) OVER (ORDER BY i / 3 RANGE 1 PRECEDING) FROM t",
-        "SELECT json_array(), json_object(), hex(jsonb_array()), hex(jsonb_object())",
-        "SELECT json_array(jsonb_array(1), jsonb_object('a', 2), '[1]', json_quote('a'))",
-        "SELECT json_object('a')",
-        "SELECT json_object(1, 2)",
-        "SELECT json_object('a', x'00', 1, 2)",
-        "SELECT json_object('a', x'')",
-        "SELECT json_array(x'0102')",
-        "SELECT json_group_array(x'0102')",
-        "SELECT concat(NULL), concat_ws(NULL, 1), concat_ws(',', NULL), concat(x'41', x'4200')",
-        "SELECT concat()",
-        "SELECT concat_ws(1)",
-        "SELECT json_pretty()",
-        "SELECT json_pretty('[1,')",
-        "SELECT json_pretty(NULL), json_pretty(5), json_pretty('[1,/*\"[*/2]', NULL)",
-        "SELECT json_pretty(jsonb('[1,[2,{\"a\":null}]]'), char(9))",
-        "SELECT json_group_array(column1) FROM (VALUES (0.1), (1e15), (1e16), (123456789012345678), (-0.0), (2.5e-7),"
-            + " (1.7976931348623157e308), (5e-324), (0.30000000000000004))",
-    ];
+        [
+            "SELECT json_group_array(v), json_group_object(k, v) FROM t",
+            "SELECT hex(jsonb_group_array(v)), hex(jsonb_group_object(k, v)) FROM t",
+            "SELECT json_group_array(v ORDER BY i DESC), json_group_array(DISTINCT k) FROM t",
+            "SELECT json_group_array(v) FILTER (WHERE i > 99), json_group_object(k, v) FILTER (WHERE i > 99) FROM t",
+            "SELECT json_group_object(k, v) FILTER (WHERE k IS NULL) FROM t",
+            "SELECT hex(jsonb_group_array(v)), hex(jsonb_group_object(k, v)) FROM t WHERE i > 99",
+            "SELECT json_array(json_group_array(v), 1, jsonb_group_array(v)) FROM t",
+            "SELECT json_array(jsonb_group_array(v), jsonb_group_object(k, v)) FROM t WHERE i > 99",
+            "SELECT json_group_array(json_object('k', k, 'v', v)) FROM t",
+            "SELECT json_group_array(json_array(k, v, i)) FROM t",
+            "SELECT hex(jsonb_array(k, v, i)), hex(jsonb_object('k', k, 'v', v)) FROM t",
+            "SELECT json_pretty(json_array(k, v, json_array(i, json_object('a', i, 'b', '[,]')))) FROM t",
+            "SELECT json_pretty(json_array(k, json('[]'), json('{}'), json_array(v)), k) FROM t",
+            "SELECT concat(k, v, i), concat_ws(k, v, i, NULL, v), concat_ws(', ', k, v, i) FROM t",
+            $"SELECT json_group_array(v) {Window}, json_group_object(k, v) {Window} FROM t",
+            $"SELECT hex(jsonb_group_array(v) {Window}), hex(jsonb_group_object(k, v) {Window}) FROM t",
+            $"SELECT json_group_array(v) {Ahead}, json_group_object(k, v) {Ahead} FROM t",
+            "SELECT json_group_array(json_array(v)) OVER (ORDER BY i / 3 RANGE 1 PRECEDING) FROM t",
+            "SELECT json_array(), json_object(), hex(jsonb_array()), hex(jsonb_object())",
+            "SELECT json_array(jsonb_array(1), jsonb_object('a', 2), '[1]', json_quote('a'))",
+            "SELECT json_object('a')",
+            "SELECT json_object(1, 2)",
+            "SELECT json_object('a', x'00', 1, 2)",
+            "SELECT json_object('a', x'')",
+            "SELECT json_array(x'0102')",
+            "SELECT json_group_array(x'0102')",
+            "SELECT concat(NULL), concat_ws(NULL, 1), concat_ws(',', NULL), concat(x'41', x'4200')",
+            "SELECT concat()",
+            "SELECT concat_ws(1)",
+            "SELECT json_pretty()",
+            "SELECT json_pretty('[1,')",
+            "SELECT json_pretty(NULL), json_pretty(5), json_pretty('[1,/*\"[*/2]', NULL)",
+            "SELECT json_pretty(jsonb('[1,[2,{\"a\":null}]]'), char(9))",
+            "SELECT json_group_array(column1) FROM (VALUES (0.1), (1e15), (1e16), (123456789012345678), (-0.0), (2.5e-7),"
+                + " (1.7976931348623157e308), (5e-324), (0.30000000000000004))",
+        ];
 
     [Theory]
     [MemberData(nameof(Statements))]
@@ -140,8 +139,14 @@ public sealed class CollectingFunctionTests
             var rows = new List<string>();
             while ((code = statement!.Step()) == ResultCode.Row)
             {
-                rows.Add(string.Join('|', Enumerable.Range(0, statement.ColumnCount).Select(
-                    column => string.Create(CultureInfo.InvariantCulture, $"{statement.Value(column)}"))));
+                rows.Add(
+                    string.Join(
+                        '|',
+                        Enumerable
+                            .Range(0, statement.ColumnCount)
+                            .Select(column => string.Create(CultureInfo.InvariantCulture, $"{statement.Value(column)}"))
+                    )
+                );
             }
 
             return code == ResultCode.Done ? string.Join('\n', rows) : plain.Message;

@@ -10,12 +10,17 @@ public sealed class ColumnCallTests
     [InlineData(4, "length('geopoly_area(1)')", false)]
     public async Task A_forbidden_call_in_a_default_blocks_inserts(int rules, string expression, bool isRejected)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            options => options with { Rules = SqlRules.All[rules - 1] });
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Rules = SqlRules.All[rules - 1],
+            }
+        );
         await database.ExecuteAsync("CREATE VIRTUAL TABLE r USING rtree(id, x0, x1)");
 
         SqlAnswer answer = await database.ExecuteAsync(
-            $"CREATE TABLE geopoly_t(a, b DEFAULT ({expression})); INSERT INTO geopoly_t(a) VALUES (1)");
+            $"CREATE TABLE geopoly_t(a, b DEFAULT ({expression})); INSERT INTO geopoly_t(a) VALUES (1)"
+        );
 
         Assert.Equal(isRejected, TestDatabase.Text(answer).Contains("its definition calls", StringComparison.Ordinal));
         Assert.Equal(isRejected ? "0" : "1", await database.RowsAsync("SELECT count(*) FROM geopoly_t"));

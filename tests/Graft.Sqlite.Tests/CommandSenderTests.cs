@@ -8,13 +8,18 @@ public sealed class CommandSenderTests
     [Fact]
     public async Task Rule_set_3_neither_writes_nor_accepts_senders()
     {
-        await using TestDatabase database =
-            await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.Third });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Third,
+            }
+        );
 
         Assert.Equal(Create, database.Machine.WithSender(Create, CommandSender.Anonymous).ToArray());
         Assert.Equal(
             "Expected a command of a kind from 1 to 16, found kind 64.",
-            await ApplyAsync(database, CommandSender.Anonymous.Wrap(Create)));
+            await ApplyAsync(database, CommandSender.Anonymous.Wrap(Create))
+        );
     }
 
     [Fact]
@@ -35,8 +40,11 @@ public sealed class CommandSenderTests
 
     [Fact]
     public void A_change_of_accounts_is_alone_in_its_batch_with_a_sender_too() =>
-        Assert.True(SqlCommandCodec.StandsAlone(
-            CommandSender.Anonymous.Wrap(SqlWire.Encode(new AccountChange.Remove(0, "ada")))));
+        Assert.True(
+            SqlCommandCodec.StandsAlone(
+                CommandSender.Anonymous.Wrap(SqlWire.Encode(new AccountChange.Remove(0, "ada")))
+            )
+        );
 
     private static async Task<string?> ApplyAsync(TestDatabase database, byte[] command) =>
         SqlWire.DecodeAnswer((await database.ApplyCommandsAsync(command))[0]).FirstFailure?.Message;

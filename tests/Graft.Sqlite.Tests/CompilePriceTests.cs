@@ -18,15 +18,40 @@ public sealed unsafe class CompilePriceTests : IDisposable
 
     private static readonly string[] Names =
     [
-        "c", "\"c\"\"i\"", "[c\"i]", "`c``i`", "'c i'", "window", "over", "filter", "left", "with", "\"from\"",
-        "replace", "ü",
-        "recursive", "materialized", "rowid", "_1", "c$", "\"\"", "[]", "row", "if", "key", "indexed",
+        "c",
+        "\"c\"\"i\"",
+        "[c\"i]",
+        "`c``i`",
+        "'c i'",
+        "window",
+        "over",
+        "filter",
+        "left",
+        "with",
+        "\"from\"",
+        "replace",
+        "ü",
+        "recursive",
+        "materialized",
+        "rowid",
+        "_1",
+        "c$",
+        "\"\"",
+        "[]",
+        "row",
+        "if",
+        "key",
+        "indexed",
     ];
 
     private static readonly string[] Blanks = [" ", "\n", "/*;*/", "--;\n", " \uFEFF", " \v", "/* ' */", "\t\uFEFF "];
 
     private readonly SqliteConnection _sqlite = SqliteConnection.Open(
-        SqliteLibrary.Load(null), ":memory:", OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, vfs: null);
+        SqliteLibrary.Load(null),
+        ":memory:",
+        OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex,
+        vfs: null
+    );
 
     private readonly StrongBox<int> _questions = new();
     private GCHandle _counter;
@@ -54,8 +79,15 @@ public sealed unsafe class CompilePriceTests : IDisposable
     public void Exponential_ctes_exceed_the_budget(string first, string column, string from, string name)
     {
         string At(int level) => name.Replace("#", $"{level}", StringComparison.Ordinal);
-        string sql = $"WITH {At(0)} AS ({first})" + string.Concat(Enumerable.Range(1, 40).Select(level =>
-            $", {At(level)} AS (SELECT {column} {from} {At(level - 1)} window, {At(level - 1)} b)"))
+        string sql =
+            $"WITH {At(0)} AS ({first})"
+            + string.Concat(
+                Enumerable
+                    .Range(1, 40)
+                    .Select(level =>
+                        $", {At(level)} AS (SELECT {column} {from} {At(level - 1)} window, {At(level - 1)} b)"
+                    )
+            )
             + $" SELECT * FROM {At(40)}";
 
         Assert.True(Price(sql).Work > SqlRequest.StepBudgetMax);
@@ -70,8 +102,15 @@ public sealed unsafe class CompilePriceTests : IDisposable
     [InlineData("c{0} AS (SELECT x FROM c{1} UNION ALL SELECT x FROM c{1})")]
     public void Exponential_expressions_exceed_the_budget(string level)
     {
-        string sql = "WITH c0 AS (SELECT 1 AS x), " + string.Join(", ", Enumerable.Range(1, 40).Select(number =>
-            string.Format(CultureInfo.InvariantCulture, level, number, number - 1))) + " SELECT x FROM c40";
+        string sql =
+            "WITH c0 AS (SELECT 1 AS x), "
+            + string.Join(
+                ", ",
+                Enumerable
+                    .Range(1, 40)
+                    .Select(number => string.Format(CultureInfo.InvariantCulture, level, number, number - 1))
+            )
+            + " SELECT x FROM c40";
 
         Assert.True(Price(sql).Work > SqlRequest.StepBudgetMax);
     }
@@ -100,7 +139,8 @@ public sealed unsafe class CompilePriceTests : IDisposable
                 SqlCost price = Price(sql);
                 Assert.True(
                     written <= PerWord * (price.Words + 20),
-                    $"seed {seed}: {written} for {price.Words} words: {string.Join("; ", schema)}; {sql}");
+                    $"seed {seed}: {written} for {price.Words} words: {string.Join("; ", schema)}; {sql}"
+                );
             }
 
             _sqlite.Execute("ROLLBACK TO drawn; RELEASE drawn");
@@ -116,8 +156,12 @@ public sealed unsafe class CompilePriceTests : IDisposable
         return 0;
     }
 
-    private SqlCost Price(string sql) => new SqlMeasure(isExact: true).First(
-        Encoding.UTF8.GetBytes(sql), new SchemaCosts(SchemaObject.ReadAll(_sqlite), isExact: true), out _);
+    private SqlCost Price(string sql) =>
+        new SqlMeasure(isExact: true).First(
+            Encoding.UTF8.GetBytes(sql),
+            new SchemaCosts(SchemaObject.ReadAll(_sqlite), isExact: true),
+            out _
+        );
 
     private void TryRun(string sql)
     {
@@ -135,7 +179,11 @@ public sealed unsafe class CompilePriceTests : IDisposable
     private long Compile(string sql)
     {
         int code = _sqlite.TryPrepare(
-            Encoding.UTF8.GetBytes($"EXPLAIN {sql}"), keep: false, out SqliteStatement? statement, out _);
+            Encoding.UTF8.GetBytes($"EXPLAIN {sql}"),
+            keep: false,
+            out SqliteStatement? statement,
+            out _
+        );
         using (statement)
         {
             long length = 0;
@@ -161,8 +209,10 @@ public sealed unsafe class CompilePriceTests : IDisposable
             for (int level = 1; level <= levels; level++)
             {
                 string name = Pick(Names);
-                name = name.Length > 2 && name[^1] is '"' or ']' or '`' or '\'' ? $"{name[..^1]}{level}{name[^1]}"
-                    : name.Length > 2 && name[0] != '"' && name[0] != '[' ? name : $"c{level}";
+                name =
+                    name.Length > 2 && name[^1] is '"' or ']' or '`' or '\'' ? $"{name[..^1]}{level}{name[^1]}"
+                    : name.Length > 2 && name[0] != '"' && name[0] != '[' ? name
+                    : $"c{level}";
                 string select = Select(below);
                 if (text.Length == 0 && random.NextBelow(3) == 0)
                 {
@@ -170,9 +220,16 @@ public sealed unsafe class CompilePriceTests : IDisposable
                 }
                 else
                 {
-                    text.Append(text.Length == 0 ? "WITH" : ",").Append(Blank()).Append(name).Append(Columns())
-                        .Append(Blank()).Append("AS").Append(Pick(["", " NOT MATERIALIZED", " MATERIALIZED", Blank()]))
-                        .Append('(').Append(select).Append(')');
+                    text.Append(text.Length == 0 ? "WITH" : ",")
+                        .Append(Blank())
+                        .Append(name)
+                        .Append(Columns())
+                        .Append(Blank())
+                        .Append("AS")
+                        .Append(Pick(["", " NOT MATERIALIZED", " MATERIALIZED", Blank()]))
+                        .Append('(')
+                        .Append(select)
+                        .Append(')');
                 }
 
                 below = name;
@@ -185,23 +242,35 @@ public sealed unsafe class CompilePriceTests : IDisposable
 
         private string Select(string from)
         {
-            string columns = Pick(
-            [
-                "p.x AS x, p.x + p.y AS y, p.z + p.z AS z", "p.*", "p.z + p.y AS x, p.y, (p.z) COLLATE nocase AS z",
+            string columns = Pick([
+                "p.x AS x, p.x + p.y AS y, p.z + p.z AS z",
+                "p.*",
+                "p.z + p.y AS x, p.y, (p.z) COLLATE nocase AS z",
                 "p.x, (SELECT y FROM " + from + ") AS y, p.z IN (SELECT x FROM " + from + ") AS z",
                 "p.x x, p.y y, p.z \"z\"",
                 "p.x, p.y, CASE p.z WHEN 1 THEN p.z ELSE p.z + p.x END z",
             ]);
-            string tables = Pick(
-            [
-                "# p", "# AS p, # q", "# p, # window", "(# p, # q)", "# p JOIN # q ON p.x = q.x", "(SELECT * FROM #) p",
-                "# p LEFT JOIN (# q JOIN # r) ON q.x", "(WITH w AS (SELECT * FROM #) SELECT a.* FROM w a, w b) p",
-                "main.base p, # q",
-            ]).Replace("#", from, StringComparison.Ordinal);
-            string rest = Pick(
-            [
-                "", "", "WHERE p.x > 1", "WHERE p.x IS NOT DISTINCT FROM p.z", "ORDER BY 1, 2, 3", "GROUP BY p.x, p.z",
-                "WHERE EXISTS (SELECT 1 FROM " + from + " WHERE x = p.z)", "LIMIT 5",
+            string tables = Pick([
+                    "# p",
+                    "# AS p, # q",
+                    "# p, # window",
+                    "(# p, # q)",
+                    "# p JOIN # q ON p.x = q.x",
+                    "(SELECT * FROM #) p",
+                    "# p LEFT JOIN (# q JOIN # r) ON q.x",
+                    "(WITH w AS (SELECT * FROM #) SELECT a.* FROM w a, w b) p",
+                    "main.base p, # q",
+                ])
+                .Replace("#", from, StringComparison.Ordinal);
+            string rest = Pick([
+                "",
+                "",
+                "WHERE p.x > 1",
+                "WHERE p.x IS NOT DISTINCT FROM p.z",
+                "ORDER BY 1, 2, 3",
+                "GROUP BY p.x, p.z",
+                "WHERE EXISTS (SELECT 1 FROM " + from + " WHERE x = p.z)",
+                "LIMIT 5",
                 "UNION ALL SELECT x, y, z + z FROM " + from,
             ]);
             return $"SELECT{Blank()}{columns}{Blank()}FROM{Blank()}{tables}{Blank()}{rest}";

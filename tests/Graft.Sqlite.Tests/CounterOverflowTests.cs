@@ -7,7 +7,11 @@ public sealed class CounterOverflowTests
     public void The_count_of_changes_is_correct_when_its_base_wraps_around()
     {
         using var connection = SqliteConnection.Open(
-            SqliteLibrary.Load(null), ":memory:", OpenFlags.ReadWrite | OpenFlags.Create, vfs: null);
+            SqliteLibrary.Load(null),
+            ":memory:",
+            OpenFlags.ReadWrite | OpenFlags.Create,
+            vfs: null
+        );
         using var hooks = new WriterHooks(connection, SqlRules.Newest);
         hooks.BeginEntry(seed: 1);
         connection.Execute("CREATE TABLE t(a); INSERT INTO t VALUES (1), (2), (3)");
@@ -27,7 +31,8 @@ public sealed class CounterOverflowTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
-            "CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT, a); INSERT INTO t(a) VALUES (1)");
+            "CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT, a); INSERT INTO t(a) VALUES (1)"
+        );
         using IdShare ids = new GeneratedIds().Open(seed: 1);
         using TestTransaction transaction = await TestTransaction.BeginAsync(database, head => head with { Ids = ids });
         transaction.Execute("INSERT INTO t(a) VALUES (2)");

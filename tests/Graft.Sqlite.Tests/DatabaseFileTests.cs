@@ -5,8 +5,7 @@ namespace Graft.Sqlite.Tests;
 
 public sealed class DatabaseFileTests : IDisposable
 {
-    private const string Everything =
-        """
+    private const string Everything = """
         CREATE TABLE child(id INTEGER PRIMARY KEY, of REFERENCES parent(id), twice AS (id * 2));
         CREATE TABLE parent(id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT UNIQUE);
         CREATE TABLE "od""d"(a, b) ;
@@ -43,9 +42,13 @@ public sealed class DatabaseFileTests : IDisposable
         Assert.Null(two.FindFault());
         Assert.Equal(
             [new("child", 1), new("found", 1), new("od\"d", 4), new("pairs", 1), new("parent", 2), new("places", 1)],
-            two.CountRows());
+            two.CountRows()
+        );
         Assert.Contains("user_version=12", first, StringComparison.Ordinal);
-        Assert.True(first.IndexOf("CREATE TABLE parent", StringComparison.Ordinal) < first.IndexOf("CREATE TABLE child", StringComparison.Ordinal));
+        Assert.True(
+            first.IndexOf("CREATE TABLE parent", StringComparison.Ordinal)
+                < first.IndexOf("CREATE TABLE child", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -55,7 +58,14 @@ public sealed class DatabaseFileTests : IDisposable
         string dump = Dump("one");
         await using TestDatabase database = await TestDatabase.OpenAsync();
 
-        SqlAnswer answer = Assert.Single(await database.ExecuteAsync(new SqlRequest([new SqlStatement(dump[(dump.IndexOf('\n', StringComparison.Ordinal) + 1)..])]) { AllOrNothing = true }));
+        SqlAnswer answer = Assert.Single(
+            await database.ExecuteAsync(
+                new SqlRequest([new SqlStatement(dump[(dump.IndexOf('\n', StringComparison.Ordinal) + 1)..])])
+                {
+                    AllOrNothing = true,
+                }
+            )
+        );
 
         Assert.Null(answer.FirstFailure?.Message);
         Assert.Equal("3", await database.RowsAsync("SELECT seq FROM sqlite_sequence"));
@@ -73,35 +83,95 @@ public sealed class DatabaseFileTests : IDisposable
 
         Assert.Equal(
             "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE child(id INTEGER PRIMARY KEY, of REFERENCES parent(id), twice AS (id * 2));\n"
-            + "INSERT INTO \"child\"(\"id\",\"of\") VALUES(7,1);\nCREATE INDEX by_of ON child(of);\nCOMMIT;\n",
-            output.ToString());
-        Assert.Contains("there is no table 'none'", Assert.Throws<ArgumentException>(() => one.Dump(output, ["none"])).Message, StringComparison.Ordinal);
+                + "INSERT INTO \"child\"(\"id\",\"of\") VALUES(7,1);\nCREATE INDEX by_of ON child(of);\nCOMMIT;\n",
+            output.ToString()
+        );
+        Assert.Contains(
+            "there is no table 'none'",
+            Assert.Throws<ArgumentException>(() => one.Dump(output, ["none"])).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void A_contentless_full_text_index_is_reported_as_omitted()
     {
-        DatabaseFile.Make(PathOf("one"), "CREATE VIRTUAL TABLE f USING fts5(a, content=''); INSERT INTO f(rowid, a) VALUES (1, 'word')");
+        DatabaseFile.Make(
+            PathOf("one"),
+            "CREATE VIRTUAL TABLE f USING fts5(a, content=''); INSERT INTO f(rowid, a) VALUES (1, 'word')"
+        );
         using DatabaseFile one = DatabaseFile.Open(PathOf("one"));
 
-        Assert.Contains("f is a full-text index that keeps no texts", Assert.Single(one.Dump(TextWriter.Null, [])), StringComparison.Ordinal);
+        Assert.Contains(
+            "f is a full-text index that keeps no texts",
+            Assert.Single(one.Dump(TextWriter.Null, [])),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>Regression cases: each was omitted from a dump or produced a dump that SQLite could not read.</summary>
     [Theory]
-    [InlineData("CREATE VIRTUAL TABLE vocabulary USING fts5(a); INSERT INTO vocabulary VALUES ('word')", "SELECT a FROM vocabulary('word')", "word")]
-    [InlineData("CREATE VIRTUAL TABLE gifts USING rtree(id, a, b); INSERT INTO gifts VALUES (3, 1, 2)", "SELECT id FROM gifts", "3")]
-    [InlineData("CREATE VIRTUAL TABLE comments USING fts5(a); CREATE TABLE comments_parent(a); INSERT INTO comments_parent VALUES (1)", "SELECT a FROM comments_parent", "1")]
-    [InlineData("CREATE TABLE d_content(a); INSERT INTO d_content VALUES ('x'); CREATE VIRTUAL TABLE d USING fts5(a, content=d_content)", "SELECT a FROM d_content", "x")]
-    [InlineData("CREATE VIRTUAL TABLE f USING fts4(content, languageid=lid); INSERT INTO f(content, lid) VALUES ('word', 7)", "SELECT lid || content FROM f", "7word")]
-    [InlineData("CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('word'); CREATE VIRTUAL TABLE v USING fts5vocab(f, row)", "SELECT term FROM v", "word")]
-    [InlineData("CREATE VIEW one AS SELECT 1 AS a -- the first\n; CREATE VIEW two AS SELECT 2 AS a /* the last", "SELECT one.a || two.a FROM one, two", "12")]
-    [InlineData("CREATE TABLE t(a); CREATE INDEX i ON t(a) -- quick\n; CREATE VIEW v AS SELECT name FROM pragma_index_list('t')", "SELECT name FROM v", "i")]
-    [InlineData("CREATE VIRTUAL TABLE t USING fts4(a); INSERT INTO t VALUES ('word'); CREATE VIRTUAL TABLE f USING fts5(a, content=t); INSERT INTO f(rowid, a) VALUES (1, 'word')", "SELECT rowid FROM f('word')", "1")]
-    [InlineData("CREATE VIRTUAL TABLE f USING fts5(a); CREATE INDEX i ON f_content(c0)", "SELECT name FROM sqlite_master WHERE name='i'", "i")]
-    [InlineData("CREATE TABLE t(a); INSERT INTO t VALUES (CAST(x'4DFC6C6C6572' AS TEXT))", "SELECT hex(a) || typeof(a) FROM t", "4DFC6C6C6572text")]
+    [InlineData(
+        "CREATE VIRTUAL TABLE vocabulary USING fts5(a); INSERT INTO vocabulary VALUES ('word')",
+        "SELECT a FROM vocabulary('word')",
+        "word"
+    )]
+    [InlineData(
+        "CREATE VIRTUAL TABLE gifts USING rtree(id, a, b); INSERT INTO gifts VALUES (3, 1, 2)",
+        "SELECT id FROM gifts",
+        "3"
+    )]
+    [InlineData(
+        "CREATE VIRTUAL TABLE comments USING fts5(a); CREATE TABLE comments_parent(a); INSERT INTO comments_parent VALUES (1)",
+        "SELECT a FROM comments_parent",
+        "1"
+    )]
+    [InlineData(
+        "CREATE TABLE d_content(a); INSERT INTO d_content VALUES ('x'); CREATE VIRTUAL TABLE d USING fts5(a, content=d_content)",
+        "SELECT a FROM d_content",
+        "x"
+    )]
+    [InlineData(
+        "CREATE VIRTUAL TABLE f USING fts4(content, languageid=lid); INSERT INTO f(content, lid) VALUES ('word', 7)",
+        "SELECT lid || content FROM f",
+        "7word"
+    )]
+    [InlineData(
+        "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('word'); CREATE VIRTUAL TABLE v USING fts5vocab(f, row)",
+        "SELECT term FROM v",
+        "word"
+    )]
+    [InlineData(
+        "CREATE VIEW one AS SELECT 1 AS a -- the first\n; CREATE VIEW two AS SELECT 2 AS a /* the last",
+        "SELECT one.a || two.a FROM one, two",
+        "12"
+    )]
+    [InlineData(
+        "CREATE TABLE t(a); CREATE INDEX i ON t(a) -- quick\n; CREATE VIEW v AS SELECT name FROM pragma_index_list('t')",
+        "SELECT name FROM v",
+        "i"
+    )]
+    [InlineData(
+        "CREATE VIRTUAL TABLE t USING fts4(a); INSERT INTO t VALUES ('word'); CREATE VIRTUAL TABLE f USING fts5(a, content=t); INSERT INTO f(rowid, a) VALUES (1, 'word')",
+        "SELECT rowid FROM f('word')",
+        "1"
+    )]
+    [InlineData(
+        "CREATE VIRTUAL TABLE f USING fts5(a); CREATE INDEX i ON f_content(c0)",
+        "SELECT name FROM sqlite_master WHERE name='i'",
+        "i"
+    )]
+    [InlineData(
+        "CREATE TABLE t(a); INSERT INTO t VALUES (CAST(x'4DFC6C6C6572' AS TEXT))",
+        "SELECT hex(a) || typeof(a) FROM t",
+        "4DFC6C6C6572text"
+    )]
     [InlineData("CREATE TABLE t(a); INSERT INTO t(rowid, a) VALUES (9, 1)", "SELECT rowid FROM t", "9")]
-    [InlineData("CREATE TABLE t(a); INSERT INTO t VALUES ('word'); CREATE VIEW w AS SELECT rowid, a FROM t; CREATE VIRTUAL TABLE f USING fts5(a, content=w); INSERT INTO f(f) VALUES ('rebuild')", "SELECT rowid FROM f('word')", "1")]
+    [InlineData(
+        "CREATE TABLE t(a); INSERT INTO t VALUES ('word'); CREATE VIEW w AS SELECT rowid, a FROM t; CREATE VIRTUAL TABLE f USING fts5(a, content=w); INSERT INTO f(f) VALUES ('rebuild')",
+        "SELECT rowid FROM f('word')",
+        "1"
+    )]
     public void A_dump_round_trips_the_content(string sql, string query, string expected)
     {
         DatabaseFile.Make(PathOf("one"), sql);
@@ -116,7 +186,14 @@ public sealed class DatabaseFileTests : IDisposable
     {
         const string Sql = "CREATE TABLE t(a DEFAULT 'M\u00fcller')";
         var text = new ArrayBufferWriter<byte>();
-        using (SqliteConnection connection = SqliteConnection.Open(SqliteLibrary.Load(null), PathOf("one"), OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, vfs: null))
+        using (
+            SqliteConnection connection = SqliteConnection.Open(
+                SqliteLibrary.Load(null),
+                PathOf("one"),
+                OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex,
+                vfs: null
+            )
+        )
         {
             using (SqliteStatement create = RawText.Prepare(connection, Sql))
             {
@@ -135,9 +212,16 @@ public sealed class DatabaseFileTests : IDisposable
     public void Corrupt_and_non_database_files_are_reported()
     {
         File.WriteAllText(PathOf("text"), new string('x', 5000));
-        Assert.Contains("not a database", Assert.Throws<DatabaseFileException>(() => DatabaseFile.Open(PathOf("text"))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "not a database",
+            Assert.Throws<DatabaseFileException>(() => DatabaseFile.Open(PathOf("text"))).Message,
+            StringComparison.Ordinal
+        );
 
-        DatabaseFile.Make(PathOf("one"), "CREATE TABLE t(a); CREATE INDEX i ON t(a); INSERT INTO t VALUES ('aaaaaaaa')");
+        DatabaseFile.Make(
+            PathOf("one"),
+            "CREATE TABLE t(a); CREATE INDEX i ON t(a); INSERT INTO t VALUES ('aaaaaaaa')"
+        );
         byte[] bytes = File.ReadAllBytes(PathOf("one"));
         bytes[^1] ^= 1;
         File.WriteAllBytes(PathOf("one"), bytes);
@@ -149,7 +233,9 @@ public sealed class DatabaseFileTests : IDisposable
     [Fact]
     public void A_long_text_is_run_statement_by_statement()
     {
-        var text = new StringBuilder("CREATE TABLE t(a); CREATE TABLE log(a);\nCREATE TRIGGER r AFTER INSERT ON t BEGIN INSERT INTO log VALUES(1); INSERT INTO log VALUES(2); END;\n");
+        var text = new StringBuilder(
+            "CREATE TABLE t(a); CREATE TABLE log(a);\nCREATE TRIGGER r AFTER INSERT ON t BEGIN INSERT INTO log VALUES(1); INSERT INTO log VALUES(2); END;\n"
+        );
         for (int i = 0; i < 400; i++)
         {
             text.Append("INSERT INTO t VALUES('").Append('ü', 900 + i).Append(";') -- ;\n;\n");
@@ -159,22 +245,36 @@ public sealed class DatabaseFileTests : IDisposable
 
         DatabaseFile.Make(PathOf("one"), text.ToString());
 
-        Assert.Equal($"401 {(400 * 901) + (399 * 200) + 1_500_000} 802", Ask("one", "SELECT count(*) || ' ' || sum(length(a)) || ' ' || (SELECT count(*) FROM log) FROM t"));
+        Assert.Equal(
+            $"401 {(400 * 901) + (399 * 200) + 1_500_000} 802",
+            Ask("one", "SELECT count(*) || ' ' || sum(length(a)) || ' ' || (SELECT count(*) FROM log) FROM t")
+        );
         text.Append(";\nSELECT '\0'");
         Assert.StartsWith(
-            "there is a zero byte in line 804,", Assert.Throws<DatabaseFileException>(() => DatabaseFile.Make(PathOf("two"), text.ToString())).Message, StringComparison.Ordinal);
+            "there is a zero byte in line 804,",
+            Assert.Throws<DatabaseFileException>(() => DatabaseFile.Make(PathOf("two"), text.ToString())).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void A_truncated_script_is_rejected() =>
         Assert.Contains(
             "cut short",
-            Assert.Throws<DatabaseFileException>(() => DatabaseFile.Make(PathOf("one"), "BEGIN; CREATE TABLE t(a);")).Message,
-            StringComparison.Ordinal);
+            Assert
+                .Throws<DatabaseFileException>(() => DatabaseFile.Make(PathOf("one"), "BEGIN; CREATE TABLE t(a);"))
+                .Message,
+            StringComparison.Ordinal
+        );
 
     private string? Ask(string name, string query)
     {
-        using SqliteConnection connection = SqliteConnection.Open(SqliteLibrary.Load(null), PathOf(name), OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);
+        using SqliteConnection connection = SqliteConnection.Open(
+            SqliteLibrary.Load(null),
+            PathOf(name),
+            OpenFlags.ReadWrite | OpenFlags.NoMutex,
+            vfs: null
+        );
         return connection.Scalar(query);
     }
 

@@ -57,8 +57,10 @@ public sealed class DecimalFunctionTests
                     right == 0 ? "NULL" : Text(left / right),
                     right == 0 ? "NULL" : Text(left % right),
                     Number($"{decimal.Compare(left, right)}"),
-                    Text(-left));
-                string sql = $"SELECT ef_add{arguments}, ef_multiply{arguments}, ef_divide{arguments},"
+                    Text(-left)
+                );
+                string sql =
+                    $"SELECT ef_add{arguments}, ef_multiply{arguments}, ef_divide{arguments},"
                     + Number($" ef_mod{arguments}, ef_compare{arguments}, ef_negate('{left}')");
 
                 Assert.Equal(expected, TestDatabase.Text(await database.ExecuteAsync(sql)));
@@ -75,7 +77,8 @@ public sealed class DecimalFunctionTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
-            "CREATE TABLE t(id INTEGER PRIMARY KEY, price TEXT); INSERT INTO t VALUES (1, '9.5'), (2, '10.25')");
+            "CREATE TABLE t(id INTEGER PRIMARY KEY, price TEXT); INSERT INTO t VALUES (1, '9.5'), (2, '10.25')"
+        );
         using TestTransaction open = await TestTransaction.BeginAsync(database);
 
         open.Execute("UPDATE t SET price=ef_multiply(price, '1.1') WHERE ef_compare(price, 10) > 0");
@@ -110,7 +113,8 @@ public sealed class DecimalFunctionTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         SqlRequest request = TestDatabase.Request(
-            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10000) SELECT ef_sum(i) FROM n");
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10000) SELECT ef_sum(i) FROM n"
+        );
 
         string? why = (await database.ExecuteAsync(request with { StepBudget = 200_000 }))[0].Refusal?.Message;
 
@@ -121,8 +125,12 @@ public sealed class DecimalFunctionTests
     [Fact]
     public async Task Rule_set_1_has_no_decimal_functions_in_writes()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Rules = SqlRules.First });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
 
         SqlAnswer answer = await database.ExecuteAsync("SELECT ef_add(1, 2)");
 
@@ -140,7 +148,8 @@ public sealed class DecimalFunctionTests
     [InlineData("regexp('(', 'a')", "error 1: Invalid pattern '(' at offset 1. Not enough )'s.")]
     [InlineData(
         "regexp('^(a+)+$', 'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab')",
-        "error 1: regexp took longer than 1 s for one text; use a simpler pattern")]
+        "error 1: regexp took longer than 1 s for one text; use a simpler pattern"
+    )]
     public async Task Queries_have_regular_expressions(string sql, string result)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

@@ -6,8 +6,7 @@ namespace Graft.Sqlite.Tests;
 /// </summary>
 public sealed class DeferredKeyTests
 {
-    private const string Schema =
-        """
+    private const string Schema = """
         CREATE TABLE parent(id INTEGER PRIMARY KEY);
         CREATE TABLE child(parent REFERENCES parent(id) DEFERRABLE INITIALLY DEFERRED);
         INSERT INTO parent VALUES (1);
@@ -42,11 +41,15 @@ public sealed class DeferredKeyTests
         await using TestDatabase database = await OpenAsync(rules);
 
         SqlAnswer[] answers = await database.ExecuteAsync(
-            TestDatabase.Request(Mend), TestDatabase.Request(Break), TestDatabase.Request($"{Break}; SELECT 1"));
+            TestDatabase.Request(Mend),
+            TestDatabase.Request(Break),
+            TestDatabase.Request($"{Break}; SELECT 1")
+        );
 
         Assert.Null(answers[0].FirstFailure);
-        Assert.All(answers[1..], static answer => Assert.Contains(
-            "FOREIGN KEY constraint failed", answer.FirstFailure?.Message, StringComparison.Ordinal));
+        Assert.All(answers[1..], static answer =>
+            Assert.Contains("FOREIGN KEY constraint failed", answer.FirstFailure?.Message, StringComparison.Ordinal)
+        );
         Assert.Equal("4", await database.RowsAsync("SELECT count(*) FROM child"));
     }
 
@@ -71,10 +74,12 @@ public sealed class DeferredKeyTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
             "CREATE TABLE a(id INTEGER PRIMARY KEY); CREATE TABLE b(x REFERENCES a(id) REFERENCES a(id) DEFERRABLE "
-                + "INITIALLY DEFERRED)");
+                + "INITIALLY DEFERRED)"
+        );
 
         SqlAnswer answer = await database.ExecuteAsync(
-            "BEGIN; INSERT INTO a VALUES (1); REPLACE INTO b VALUES (5); COMMIT");
+            "BEGIN; INSERT INTO a VALUES (1); REPLACE INTO b VALUES (5); COMMIT"
+        );
 
         Assert.IsType<SqlFailure>(answer.Results[2]);
         Assert.IsType<SqlChange>(answer.Results[3]);
@@ -84,13 +89,21 @@ public sealed class DeferredKeyTests
     // Such rows can only come from a loaded file or from a cluster bootstrapped without foreign keys.
     private static async Task<TestDatabase> OpenAsync(int rules)
     {
-        await using TestDatabase free = await TestDatabase.OpenAsync(
-            static options => options with { ForeignKeys = false });
+        await using TestDatabase free = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                ForeignKeys = false,
+            }
+        );
         Assert.Null((await free.ExecuteAsync(Schema)).FirstFailure);
         using var file = new MemoryStream();
         await free.Machine.BackupAsync(file, vacuum: false, TestContext.Current.CancellationToken);
-        TestDatabase database = await TestDatabase.OpenAsync(
-            options => options with { Rules = SqlRules.All[rules - 1] });
+        TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Rules = SqlRules.All[rules - 1],
+            }
+        );
         Assert.Null((await SnapshotTests.LoadAsync(database, file.ToArray())).Refusal);
         return database;
     }

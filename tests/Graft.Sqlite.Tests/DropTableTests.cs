@@ -9,15 +9,27 @@ public sealed class DropTableTests
 
     private static readonly string[] Actions =
     [
-        "ON DELETE CASCADE", "ON DELETE SET NULL", "ON DELETE SET DEFAULT", "ON DELETE RESTRICT",
-        "ON DELETE NO ACTION", Deferred, $"ON DELETE CASCADE {Deferred}",
+        "ON DELETE CASCADE",
+        "ON DELETE SET NULL",
+        "ON DELETE SET DEFAULT",
+        "ON DELETE RESTRICT",
+        "ON DELETE NO ACTION",
+        Deferred,
+        $"ON DELETE CASCADE {Deferred}",
     ];
 
     public static TheoryData<string> Modes =>
-    [
-        "request", "atomic", "begin", "statements", "statements with keys off", "keys off", "deferred", "interactive",
-        "interactive with keys off",
-    ];
+        [
+            "request",
+            "atomic",
+            "begin",
+            "statements",
+            "statements with keys off",
+            "keys off",
+            "deferred",
+            "interactive",
+            "interactive with keys off",
+        ];
 
     [Theory]
     [MemberData(nameof(Modes))]
@@ -29,7 +41,8 @@ public sealed class DropTableTests
             await SucceedAsync(database, Schema(action));
             string[] migration =
             [
-                .. Rebuild("author", "name NOT NULL"), "PRAGMA foreign_keys=ON",
+                .. Rebuild("author", "name NOT NULL"),
+                "PRAGMA foreign_keys=ON",
                 .. Rebuild("book", BookColumns(action)),
             ];
 
@@ -57,10 +70,13 @@ public sealed class DropTableTests
             database,
             mode,
             [
-                "PRAGMA legacy_alter_table=ON", "ALTER TABLE main.author RENAME TO old",
-                "CREATE TABLE author(id INTEGER PRIMARY KEY, name NOT NULL)", "INSERT INTO author SELECT * FROM old",
+                "PRAGMA legacy_alter_table=ON",
+                "ALTER TABLE main.author RENAME TO old",
+                "CREATE TABLE author(id INTEGER PRIMARY KEY, name NOT NULL)",
+                "INSERT INTO author SELECT * FROM old",
                 "DROP TABLE old",
-            ]);
+            ]
+        );
 
         Assert.Equal(AllBooks, await database.RowsAsync(Books));
         Assert.Equal("", await database.RowsAsync("PRAGMA foreign_key_check"));
@@ -76,7 +92,9 @@ public sealed class DropTableTests
         const string Index = "CREATE UNIQUE INDEX author_name ON author(name)";
         await using TestDatabase database = await OpenAsync();
         await SucceedAsync(
-            database, $"{Index}; CREATE TABLE alias(name REFERENCES author(name)); INSERT INTO alias VALUES ('ann')");
+            database,
+            $"{Index}; CREATE TABLE alias(name REFERENCES author(name)); INSERT INTO alias VALUES ('ann')"
+        );
 
         await MigrateAsync(database, mode, Rebuild("author", "name NOT NULL"));
         await MigrateAsync(database, mode, [Index]);
@@ -176,8 +194,16 @@ public sealed class DropTableTests
         await using TestDatabase cold = await OpenAsync(Deferred);
         string[] requests =
         [
-            Books, "DROP TABLE IF EXISTS missing", Books, "DROP TABLE IF EXISTS missing", "DROP TABLE missing", Books,
-            "BEGIN; INSERT INTO review VALUES (3, 99); DROP TABLE review; COMMIT", Books, "DROP TABLE author", Books,
+            Books,
+            "DROP TABLE IF EXISTS missing",
+            Books,
+            "DROP TABLE IF EXISTS missing",
+            "DROP TABLE missing",
+            Books,
+            "BEGIN; INSERT INTO review VALUES (3, 99); DROP TABLE review; COMMIT",
+            Books,
+            "DROP TABLE author",
+            Books,
         ];
 
         foreach (string sql in requests)
@@ -226,8 +252,12 @@ public sealed class DropTableTests
     [Fact]
     public async Task The_third_rule_set_cascades_and_has_no_setting()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Rules = SqlRules.Third });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Third,
+            }
+        );
         await SucceedAsync(database, Schema("ON DELETE CASCADE"));
 
         Assert.Contains("from 1 to 16", (await SetAsync(database, false)).Refusal?.Message, StringComparison.Ordinal);
@@ -242,12 +272,18 @@ public sealed class DropTableTests
     [InlineData(4, null)]
     public async Task A_cluster_without_foreign_keys_accepts_the_pragma_and_ignores_it(int rules, string? error)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            options => options with { ForeignKeys = false, Rules = SqlRules.All[rules - 1] });
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                ForeignKeys = false,
+                Rules = SqlRules.All[rules - 1],
+            }
+        );
         await SucceedAsync(database, Schema("ON DELETE CASCADE"));
 
         SqlAnswer written = await database.ExecuteAsync(
-            "PRAGMA foreign_keys=ON; DROP TABLE review; DELETE FROM author");
+            "PRAGMA foreign_keys=ON; DROP TABLE review; DELETE FROM author"
+        );
         SqlAnswer read = await database.QueryAsync("PRAGMA foreign_keys=ON; PRAGMA foreign_keys");
 
         Assert.Equal(error, written.FirstFailure?.Message);
@@ -261,21 +297,21 @@ public sealed class DropTableTests
 
     private static string Schema(string action) =>
         $"""
-        CREATE TABLE author(id INTEGER PRIMARY KEY, name);
-        CREATE TABLE book(id INTEGER PRIMARY KEY, {BookColumns(action)});
-        CREATE TABLE review(id INTEGER PRIMARY KEY, book REFERENCES book(id) {action});
-        INSERT INTO author VALUES (1, 'ann'), (2, 'bob');
-        INSERT INTO book VALUES (1, 1, NULL), (2, 2, 1);
-        INSERT INTO review VALUES (1, 1), (2, 2);
-        """;
+            CREATE TABLE author(id INTEGER PRIMARY KEY, name);
+            CREATE TABLE book(id INTEGER PRIMARY KEY, {BookColumns(action)});
+            CREATE TABLE review(id INTEGER PRIMARY KEY, book REFERENCES book(id) {action});
+            INSERT INTO author VALUES (1, 'ann'), (2, 'bob');
+            INSERT INTO book VALUES (1, 1, NULL), (2, 2, 1);
+            INSERT INTO review VALUES (1, 1), (2, 2);
+            """;
 
     private static string[] Rebuild(string table, string columns) =>
-    [
-        $"CREATE TABLE new_{table}(id INTEGER PRIMARY KEY, {columns})",
-        $"INSERT INTO new_{table} SELECT * FROM {table}",
-        $"DROP TABLE {table}",
-        $"ALTER TABLE new_{table} RENAME TO {table}",
-    ];
+        [
+            $"CREATE TABLE new_{table}(id INTEGER PRIMARY KEY, {columns})",
+            $"INSERT INTO new_{table} SELECT * FROM {table}",
+            $"DROP TABLE {table}",
+            $"ALTER TABLE new_{table} RENAME TO {table}",
+        ];
 
     private static async Task<TestDatabase> OpenAsync(string action = "ON DELETE CASCADE")
     {
@@ -289,8 +325,12 @@ public sealed class DropTableTests
         string all = string.Join("; ", statements);
         if (mode.StartsWith("interactive", StringComparison.Ordinal))
         {
-            using TestTransaction transaction = await TestTransaction.BeginAsync(
-                database, head => head with { ForeignKeysOff = mode != "interactive" });
+            using TestTransaction transaction = await TestTransaction.BeginAsync(database, head =>
+                head with
+                {
+                    ForeignKeysOff = mode != "interactive",
+                }
+            );
             foreach (string sql in statements)
             {
                 Assert.StartsWith("changed", transaction.Execute(sql), StringComparison.Ordinal);

@@ -57,7 +57,9 @@ public sealed class EngineChangeTests
         Assert.Contains("no node was started with SQLite 9.9.9", unasked.Refusal!.Message, StringComparison.Ordinal);
 
         await database.AgreeAsync(SqlCommandCodec.EncodeOffer(Node, WithoutForeignKeys.Fingerprint));
-        SqlAnswer late = await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(Unknown.Value, WithoutForeignKeys.Fingerprint));
+        SqlAnswer late = await database.AgreeAsync(
+            SqlCommandCodec.EncodeRenewal(Unknown.Value, WithoutForeignKeys.Fingerprint)
+        );
         Assert.Contains("has agreed on", late.Refusal!.Message, StringComparison.Ordinal);
         Assert.Null((await database.ExecuteAsync("CREATE TABLE t(a)")).FirstFailure);
     }
@@ -68,7 +70,9 @@ public sealed class EngineChangeTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(a)");
 
-        SqliteLibraryException halted = await Assert.ThrowsAsync<SqliteLibraryException>(() => ChangeAsync(database, Unknown));
+        SqliteLibraryException halted = await Assert.ThrowsAsync<SqliteLibraryException>(() =>
+            ChangeAsync(database, Unknown)
+        );
 
         Assert.Contains("9.9.9", halted.Message, StringComparison.Ordinal);
         Assert.Contains(database.Machine.LibraryVersion, halted.Message, StringComparison.Ordinal);
@@ -85,10 +89,20 @@ public sealed class EngineChangeTests
     public async Task An_engine_change_survives_power_loss_at_any_point(ulong seed, bool isOfRules)
     {
         var disk = new SimulatedDisk(new SeededRandom(seed));
-        Fingerprint next = (isOfRules ? new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest) : WithoutForeignKeys).Fingerprint;
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk, Rules = isOfRules ? SqlRules.First : SqlRules.Newest });
-        await database.ExecuteAsync("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE t(p REFERENCES p); CREATE TABLE r(x); INSERT INTO r VALUES (random());"
-            + "CREATE VIRTUAL TABLE gifts USING rtree(id, x0, x1); CREATE TABLE gifts_content(note)");
+        Fingerprint next = (
+            isOfRules ? new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest) : WithoutForeignKeys
+        ).Fingerprint;
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Disk = disk,
+                Rules = isOfRules ? SqlRules.First : SqlRules.Newest,
+            }
+        );
+        await database.ExecuteAsync(
+            "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE t(p REFERENCES p); CREATE TABLE r(x); INSERT INTO r VALUES (random());"
+                + "CREATE VIRTUAL TABLE gifts USING rtree(id, x0, x1); CREATE TABLE gifts_content(note)"
+        );
         await database.AgreeAsync(SqlCommandCodec.EncodeOffer(Node, next));
         await database.Machine.CheckpointAsync();
         (string before, UInt128 digest) = (database.InForce, await database.DigestAsync());
@@ -114,7 +128,13 @@ public sealed class EngineChangeTests
                 Assert.Null((await again.AgreeAsync(change)).Refusal);
             }
 
-            Assert.Null((await again.ExecuteAsync(isOfRules ? "INSERT INTO gifts_content VALUES (1)" : "INSERT INTO t VALUES (1)")).FirstFailure);
+            Assert.Null(
+                (
+                    await again.ExecuteAsync(
+                        isOfRules ? "INSERT INTO gifts_content VALUES (1)" : "INSERT INTO t VALUES (1)"
+                    )
+                ).FirstFailure
+            );
             Assert.Equal("'ok'", await again.RowsAsync("PRAGMA integrity_check"));
         }
 
@@ -127,9 +147,14 @@ public sealed class EngineChangeTests
     {
         Engine other = OtherLibrary();
         string root = TestDatabase.NewRoot();
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Inline = false }, root: root);
+        await using TestDatabase database = await TestDatabase.OpenAsync(
+            static options => options with { Inline = false },
+            root: root
+        );
         string bundled = database.Machine.LibraryVersion;
-        await database.ExecuteAsync("CREATE TABLE t(a, at DEFAULT CURRENT_TIMESTAMP); CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO t(a) VALUES (sqlite_version()); INSERT INTO f VALUES ('one')");
+        await database.ExecuteAsync(
+            "CREATE TABLE t(a, at DEFAULT CURRENT_TIMESTAMP); CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO t(a) VALUES (sqlite_version()); INSERT INTO f VALUES ('one')"
+        );
 
         // After an upgrade, the node keeps using its saved copy of the previous library.
         await database.ReopenAsync(static options => options with { Library = OfTheSystem });
@@ -143,7 +168,10 @@ public sealed class EngineChangeTests
         // After a downgrade, the node uses its saved copy of the newer library.
         await database.ReopenAsync(static options => options with { Library = null });
         await database.ExecuteAsync("INSERT INTO t(a) VALUES (sqlite_version())");
-        Assert.Equal($"'{bundled}'\n'{bundled}'\n'{other.Library.Version}'\n'{other.Library.Version}'", await database.RowsAsync("SELECT a FROM t ORDER BY rowid"));
+        Assert.Equal(
+            $"'{bundled}'\n'{bundled}'\n'{other.Library.Version}'\n'{other.Library.Version}'",
+            await database.RowsAsync("SELECT a FROM t ORDER BY rowid")
+        );
         Assert.Equal("2", await database.RowsAsync("SELECT count(*) FROM f WHERE f MATCH 'one OR two'"));
         Assert.Equal("'ok'", await database.RowsAsync("PRAGMA integrity_check"));
     }
@@ -156,7 +184,14 @@ public sealed class EngineChangeTests
     public async Task A_saved_library_works_with_an_older_rule_set_than_it_was_saved_for()
     {
         string version = OtherLibrary().Library.Version;
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Inline = false, Library = OfTheSystem, Rules = SqlRules.First });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+                Library = OfTheSystem,
+                Rules = SqlRules.First,
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE t(a)");
         string inForce = database.InForce;
         string engines = Path.Combine(Path.GetDirectoryName(database.Directory)!, "engines");
@@ -167,7 +202,10 @@ public sealed class EngineChangeTests
         await database.ReopenAsync(static options => options with { Library = null });
 
         Assert.Null((await database.ExecuteAsync("INSERT INTO t VALUES (1)")).FirstFailure);
-        Assert.Equal((inForce, version, 1), (database.InForce, database.Machine.LibraryVersion, database.Machine.SqlRulesVersion));
+        Assert.Equal(
+            (inForce, version, 1),
+            (database.InForce, database.Machine.LibraryVersion, database.Machine.SqlRulesVersion)
+        );
     }
 
     [Fact]
@@ -175,8 +213,15 @@ public sealed class EngineChangeTests
     {
         Engine other = OtherLibrary();
         Assert.SkipUnless(other.Library.VersionNumber < 3_043_000, $"{OfTheSystem} knows octet_length().");
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Inline = false });
-        Assert.Null((await database.ExecuteAsync("CREATE TABLE t(a); CREATE INDEX i ON t(octet_length(a))")).FirstFailure);
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+            }
+        );
+        Assert.Null(
+            (await database.ExecuteAsync("CREATE TABLE t(a); CREATE INDEX i ON t(octet_length(a))")).FirstFailure
+        );
         await database.ReopenAsync(static options => options with { Library = OfTheSystem });
 
         SqlAnswer refused = await ChangeAsync(database, other.Fingerprint);

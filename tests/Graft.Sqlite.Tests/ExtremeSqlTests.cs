@@ -9,27 +9,82 @@ public sealed class ExtremeSqlTests
 {
     internal static readonly string[] Frames =
     [
-        "SELECT §", "SELECT * FROM §", "SELECT * FROM (SELECT a+1 AS a FROM t) WHERE §",
+        "SELECT §",
+        "SELECT * FROM §",
+        "SELECT * FROM (SELECT a+1 AS a FROM t) WHERE §",
         "WITH §z AS (SELECT 1) SELECT 1",
-        "INSERT INTO t VALUES (§)", "INSERT INTO t(§) VALUES (1)", "UPDATE t SET (a, b) = §", "CREATE TABLE g(§)",
-        "CREATE VIEW w AS SELECT §", "CREATE VIEW w(§) AS SELECT 1", "CREATE INDEX i ON t(§)", "PRAGMA table_info(§)",
-        "CREATE TRIGGER r AFTER INSERT ON t BEGIN SELECT §; END", "EXPLAIN SELECT * FROM (SELECT §)",
-        "ALTER TABLE t ADD COLUMN n AS (§)", "CREATE VIRTUAL TABLE f USING fts5(§)", "§",
+        "INSERT INTO t VALUES (§)",
+        "INSERT INTO t(§) VALUES (1)",
+        "UPDATE t SET (a, b) = §",
+        "CREATE TABLE g(§)",
+        "CREATE VIEW w AS SELECT §",
+        "CREATE VIEW w(§) AS SELECT 1",
+        "CREATE INDEX i ON t(§)",
+        "PRAGMA table_info(§)",
+        "CREATE TRIGGER r AFTER INSERT ON t BEGIN SELECT §; END",
+        "EXPLAIN SELECT * FROM (SELECT §)",
+        "ALTER TABLE t ADD COLUMN n AS (§)",
+        "CREATE VIRTUAL TABLE f USING fts5(§)",
+        "§",
     ];
 
     internal static readonly string[] Fragments =
     [
-        "(§)", "(", ")", "(t, §)", "(§ JOIN v ON a) x", "(SELECT §)", "(SELECT * FROM §)", "(SELECT a+a AS a FROM §)",
-        "(VALUES (§))", "(WITH c AS (SELECT §) SELECT * FROM c, c)", "c↑ AS (SELECT a+a a FROM c№),",
-        "c№ AS (SELECT * FROM c↑),", "c№ AS (c↑ + c↑),", "c№ AS (),", "a+b UNION SELECT ", "a IN v AND ", "a+", "~",
-        "v,", "v.", "a,", "?,", "?¤,", ":p№,", "¤,", "sum(a) OVER (),", "over ", "CASE WHEN a THEN § END", "abs(§)",
-        "json_extract(§, '$[¤]')", "fts5_locale('en', §)", "'", "\"", "/*", ";", "1; SELECT ", "\uFEFF", "ü", "END;",
+        "(§)",
+        "(",
+        ")",
+        "(t, §)",
+        "(§ JOIN v ON a) x",
+        "(SELECT §)",
+        "(SELECT * FROM §)",
+        "(SELECT a+a AS a FROM §)",
+        "(VALUES (§))",
+        "(WITH c AS (SELECT §) SELECT * FROM c, c)",
+        "c↑ AS (SELECT a+a a FROM c№),",
+        "c№ AS (SELECT * FROM c↑),",
+        "c№ AS (c↑ + c↑),",
+        "c№ AS (),",
+        "a+b UNION SELECT ",
+        "a IN v AND ",
+        "a+",
+        "~",
+        "v,",
+        "v.",
+        "a,",
+        "?,",
+        "?¤,",
+        ":p№,",
+        "¤,",
+        "sum(a) OVER (),",
+        "over ",
+        "CASE WHEN a THEN § END",
+        "abs(§)",
+        "json_extract(§, '$[¤]')",
+        "fts5_locale('en', §)",
+        "'",
+        "\"",
+        "/*",
+        ";",
+        "1; SELECT ",
+        "\uFEFF",
+        "ü",
+        "END;",
     ];
 
     internal static readonly string[] Atoms =
     [
-        "a", "t", "v", "*", "¤", "", "sqlite_master", "printf('%.¤c%¤d', 'x', 1)", "substr('abc', ¤, ¤)",
-        "zeroblob(¤)", "x'00'", "1 ORDER BY ¤",
+        "a",
+        "t",
+        "v",
+        "*",
+        "¤",
+        "",
+        "sqlite_master",
+        "printf('%.¤c%¤d', 'x', 1)",
+        "substr('abc', ¤, ¤)",
+        "zeroblob(¤)",
+        "x'00'",
+        "1 ORDER BY ¤",
     ];
 
     [Fact]
@@ -73,11 +128,7 @@ public sealed class ExtremeSqlTests
             Exception? thrown = await Record.ExceptionAsync(async () =>
             {
                 SqlStatement[] statements = [new(sql), new("SELECT missing")];
-                await database.ExecuteAsync(new SqlRequest(statements)
-                {
-                    AllOrNothing = true,
-                    StepBudget = 200_000,
-                });
+                await database.ExecuteAsync(new SqlRequest(statements) { AllOrNothing = true, StepBudget = 200_000 });
                 await database.QueryAsync(sql.Length < 20_000 ? sql : "SELECT 1");
             });
 
@@ -94,14 +145,27 @@ public sealed class ExtremeSqlTests
         foreach (int seed in Seeds(60))
         {
             var draws = new ExtremeText(seed);
-            SqlValue pattern = SqlValue.FromText(draws.Draw(
-                ["§", "^§$"], ["(§)", "(?:§)?", "(?=§)", "[a-[§]]", "a|", "(?<¤>§)", "\\¤"], ["a", "a{¤}", ""], 300));
+            SqlValue pattern = SqlValue.FromText(
+                draws.Draw(
+                    ["§", "^§$"],
+                    ["(§)", "(?:§)?", "(?=§)", "[a-[§]]", "a|", "(?<¤>§)", "\\¤"],
+                    ["a", "a{¤}", ""],
+                    300
+                )
+            );
             SqlValue path = SqlValue.FromText(
-                draws.Draw(["$§"], [".a", "[0]", "[#]", "[#-¤]", ".\"", "["], ["", "[¤]"], 40_000));
+                draws.Draw(["$§"], [".a", "[0]", "[#]", "[#-¤]", ".\"", "["], ["", "[¤]"], 40_000)
+            );
             SqlValue json = SqlValue.FromText(draws.Draw(["§"], ["[§]", "{\"a\":§}"], ["¤", "{}"], 5_000));
-            string function = draws.Pick(
-                ["json_set(?1, ?2, 1)", "jsonb_insert(?1, ?2, 1)", "json_extract(?1, '$', ?2)", "?1 -> ?2",
-                "json_remove(?1, ?2)", "json_group_array(json(?1)), ?2", "count(*) FROM json_tree(?1, ?2)"]);
+            string function = draws.Pick([
+                "json_set(?1, ?2, 1)",
+                "jsonb_insert(?1, ?2, 1)",
+                "json_extract(?1, '$', ?2)",
+                "?1 -> ?2",
+                "json_remove(?1, ?2)",
+                "json_group_array(json(?1)), ?2",
+                "count(*) FROM json_tree(?1, ?2)",
+            ]);
 
             Exception? thrown = await Record.ExceptionAsync(async () =>
             {
@@ -134,13 +198,17 @@ public sealed class ExtremeSqlTests
         string tables = Nest("c№ AS (SELECT * FROM c↑),", 200);
         SchemaObject[] views =
         [
-            .. Enumerable.Range(0, 30).Select(
-                i => View($"v{i}", $"WITH {tables} c200 AS (SELECT * FROM v{i + 1}) SELECT * FROM c0")),
+            .. Enumerable
+                .Range(0, 30)
+                .Select(i => View($"v{i}", $"WITH {tables} c200 AS (SELECT * FROM v{i + 1}) SELECT * FROM c0")),
         ];
 
-        Assert.All(SqlRules.All, rules => Assert.Equal(
-            long.MaxValue,
-            OnSmallStack(() => new SchemaCosts(views, rules.ReadsAsSqlite, rules.BoundsEstimates).Worst)));
+        Assert.All(SqlRules.All, rules =>
+            Assert.Equal(
+                long.MaxValue,
+                OnSmallStack(() => new SchemaCosts(views, rules.ReadsAsSqlite, rules.BoundsEstimates).Worst)
+            )
+        );
     }
 
     [Fact]
@@ -148,14 +216,19 @@ public sealed class ExtremeSqlTests
     {
         SchemaObject[] views =
         [
-            .. Enumerable.Range(0, 7).Select(
-                i => View($"v{i}", Nest("SELECT * FROM (§)", 800, $"SELECT * FROM v{i + 1}"))),
+            .. Enumerable
+                .Range(0, 7)
+                .Select(i => View($"v{i}", Nest("SELECT * FROM (§)", 800, $"SELECT * FROM v{i + 1}"))),
         ];
         using var worker = new SqliteWorker("test", inline: false);
         (long third, long fourth) = (0, 0);
 
-        await worker.RunAsync(() => (third, fourth) = (
-            new SchemaCosts(views, isExact: true).Worst, new SchemaCosts(views, isExact: true, isBounded: true).Worst));
+        await worker.RunAsync(() =>
+            (third, fourth) = (
+                new SchemaCosts(views, isExact: true).Worst,
+                new SchemaCosts(views, isExact: true, isBounded: true).Worst
+            )
+        );
 
         Assert.InRange(third, 1, SqlRequest.StepBudgetMax);
         Assert.Equal(long.MaxValue, fourth);
@@ -177,7 +250,8 @@ public sealed class ExtremeSqlTests
     public void A_statement_that_makes_the_estimate_quadratic_is_too_expensive()
     {
         byte[] sql = Encoding.UTF8.GetBytes(
-            $"WITH c({Nest("a№,", 4_000)}z) AS (SELECT 1) SELECT 1 FROM {Nest("c,", 4_000)}c");
+            $"WITH c({Nest("a№,", 4_000)}z) AS (SELECT 1) SELECT 1 FROM {Nest("c,", 4_000)}c"
+        );
 
         Assert.Equal(SqlCost.Max, Measure(sql, SqlRules.Fourth).Work);
     }
@@ -198,11 +272,17 @@ public sealed class ExtremeSqlTests
     [InlineData(4, Refusals.DeepColumns)]
     public async Task A_long_chain_of_generated_columns_is_rejected_from_rule_set_4(int set, string? refusal)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            options => options with { Rules = SqlRules.All[set - 1], Inline = false });
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Rules = SqlRules.All[set - 1],
+                Inline = false,
+            }
+        );
 
         SqlAnswer answer = await database.ExecuteAsync(
-            $"CREATE TABLE g({Nest($"c№ AS (c↑{Nest("+1", 450)}),", 12)} c12)");
+            $"CREATE TABLE g({Nest($"c№ AS (c↑{Nest("+1", 450)}),", 12)} c12)"
+        );
 
         Assert.Equal(refusal, answer.Refusal?.Message);
     }
@@ -214,16 +294,20 @@ public sealed class ExtremeSqlTests
     private static Task<TestDatabase> OpenAsync() =>
         TestDatabase.OpenAsync(static options => options with { Inline = false });
 
-    private static SchemaObject Made(string type, string name, string rest) => new(
-        Encoding.UTF8.GetBytes(type),
-        Encoding.UTF8.GetBytes(name),
-        Encoding.UTF8.GetBytes(name),
-        Encoding.UTF8.GetBytes($"CREATE {type} {name} {rest}"),
-        RootPage: 0);
+    private static SchemaObject Made(string type, string name, string rest) =>
+        new(
+            Encoding.UTF8.GetBytes(type),
+            Encoding.UTF8.GetBytes(name),
+            Encoding.UTF8.GetBytes(name),
+            Encoding.UTF8.GetBytes($"CREATE {type} {name} {rest}"),
+            RootPage: 0
+        );
 
     private static SqlCost Measure(byte[] sql, SqlRules rules, params SchemaObject[] schema) =>
         new SqlMeasure(rules.ReadsAsSqlite).All(
-            sql, new SchemaCosts(schema, rules.ReadsAsSqlite, rules.BoundsEstimates));
+            sql,
+            new SchemaCosts(schema, rules.ReadsAsSqlite, rules.BoundsEstimates)
+        );
 
     // A small stack overflows with an input that is quick to generate.
     private static T OnSmallStack<T>(Func<T> work)

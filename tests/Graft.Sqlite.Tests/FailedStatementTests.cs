@@ -15,25 +15,24 @@ public sealed class FailedStatementTests
         """;
 
     public static TheoryData<string> Failing =>
-    [
-        "INSERT INTO s(a) VALUES (3), ('x'), (4)",
-        "INSERT INTO s SELECT id + 10, CASE id WHEN 1 THEN 3 ELSE 'x' END FROM n",
-        "UPDATE s SET a=CASE id WHEN 2 THEN 'x' ELSE a + 100 END",
-        "UPDATE s SET a=x.b FROM (SELECT 1 AS i, 5 AS b UNION ALL SELECT 2, 'x') AS x WHERE x.i=s.id",
-        "INSERT OR IGNORE INTO s VALUES (3, 1), (4, 'x')",
-        "INSERT OR REPLACE INTO s VALUES (1, 9), (4, 'x')",
-        "INSERT OR FAIL INTO s VALUES (3, 1), (4, 'x')",
-        "INSERT INTO s VALUES (1, 5), (2, 5) ON CONFLICT DO UPDATE SET a=CASE id WHEN 1 THEN 5 ELSE 'x' END",
-        "INSERT INTO s(a) VALUES (3), ('x') RETURNING id",
-        "INSERT INTO fires VALUES (5), ('x')",
-        "INSERT INTO v VALUES (5, 5), (6, 'x')",
-
-        // Errors other than constraint violations.
-        "INSERT INTO n SELECT id + 10, json(CASE id WHEN 1 THEN '1' ELSE '{' END) FROM s",
-        "UPDATE n SET a=json(CASE id WHEN 1 THEN '7' ELSE '{' END)",
-        "DELETE FROM n RETURNING json(CASE id WHEN 1 THEN '1' ELSE '{' END)",
-        "INSERT INTO n VALUES (3, 3), ('x', 4)",
-    ];
+        [
+            "INSERT INTO s(a) VALUES (3), ('x'), (4)",
+            "INSERT INTO s SELECT id + 10, CASE id WHEN 1 THEN 3 ELSE 'x' END FROM n",
+            "UPDATE s SET a=CASE id WHEN 2 THEN 'x' ELSE a + 100 END",
+            "UPDATE s SET a=x.b FROM (SELECT 1 AS i, 5 AS b UNION ALL SELECT 2, 'x') AS x WHERE x.i=s.id",
+            "INSERT OR IGNORE INTO s VALUES (3, 1), (4, 'x')",
+            "INSERT OR REPLACE INTO s VALUES (1, 9), (4, 'x')",
+            "INSERT OR FAIL INTO s VALUES (3, 1), (4, 'x')",
+            "INSERT INTO s VALUES (1, 5), (2, 5) ON CONFLICT DO UPDATE SET a=CASE id WHEN 1 THEN 5 ELSE 'x' END",
+            "INSERT INTO s(a) VALUES (3), ('x') RETURNING id",
+            "INSERT INTO fires VALUES (5), ('x')",
+            "INSERT INTO v VALUES (5, 5), (6, 'x')",
+            // Errors other than constraint violations.
+            "INSERT INTO n SELECT id + 10, json(CASE id WHEN 1 THEN '1' ELSE '{' END) FROM s",
+            "UPDATE n SET a=json(CASE id WHEN 1 THEN '7' ELSE '{' END)",
+            "DELETE FROM n RETURNING json(CASE id WHEN 1 THEN '1' ELSE '{' END)",
+            "INSERT INTO n VALUES (3, 3), ('x', 4)",
+        ];
 
     [Theory]
     [MemberData(nameof(Failing))]
@@ -64,7 +63,8 @@ public sealed class FailedStatementTests
         await database.ExecuteAsync($"{Schema} CREATE VIRTUAL TABLE f USING {module}(a)");
 
         SqlAnswer answer = await database.ExecuteAsync(
-            "BEGIN; INSERT INTO f VALUES ('words'); INSERT INTO n SELECT id, 5 FROM s; COMMIT");
+            "BEGIN; INSERT INTO f VALUES ('words'); INSERT INTO n SELECT id, 5 FROM s; COMMIT"
+        );
 
         Assert.Equal("UNIQUE constraint failed: n.id", answer.FirstFailure?.Message);
     }
@@ -80,7 +80,8 @@ public sealed class FailedStatementTests
         await database.ExecuteAsync(Schema);
 
         await database.ExecuteAsync(
-            $"BEGIN; CREATE VIRTUAL TABLE f USING {module}(a); INSERT INTO f VALUES ('words'); {end}");
+            $"BEGIN; CREATE VIRTUAL TABLE f USING {module}(a); INSERT INTO f VALUES ('words'); {end}"
+        );
 
         Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM sqlite_schema WHERE name IN ('f', 'g')"));
     }
@@ -116,7 +117,8 @@ public sealed class FailedStatementTests
             await using TestDatabase database = await TestDatabase.OpenAsync();
             await database.ExecuteAsync(
                 $"CREATE VIRTUAL TABLE {table} USING rtree(id, a, b);"
-                    + $" INSERT INTO {table} VALUES (1, 1, 2), (2, 9, 10)");
+                    + $" INSERT INTO {table} VALUES (1, 1, 2), (2, 9, 10)"
+            );
 
             Assert.NotNull((await database.ExecuteAsync(text)).FirstFailure);
 
@@ -136,7 +138,8 @@ public sealed class FailedStatementTests
         await database.ExecuteAsync(Schema);
         await database.ExecuteAsync(
             "CREATE TABLE r(a); CREATE TRIGGER f AFTER INSERT ON r BEGIN SELECT raise(FAIL, 'two') WHERE new.a=2;"
-                + " INSERT INTO n VALUES (new.a + 4, new.a); END");
+                + " INSERT INTO n VALUES (new.a + 4, new.a); END"
+        );
         foreach (string text in new[] { sql, $"CREATE TABLE o(a); {sql}", $"BEGIN; {sql}; COMMIT" })
         {
             Assert.NotNull((await database.ExecuteAsync(text)).FirstFailure);
@@ -148,8 +151,12 @@ public sealed class FailedStatementTests
     [Fact]
     public async Task Rule_set_2_keeps_the_partial_writes_of_a_failed_statement()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Rules = SqlRules.Second });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Second,
+            }
+        );
         await database.ExecuteAsync(Schema);
 
         await database.ExecuteAsync("INSERT INTO s(a) VALUES (3), ('x')");

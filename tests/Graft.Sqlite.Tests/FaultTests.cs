@@ -15,11 +15,27 @@ public sealed class FaultTests
 
     private static readonly string[][] Batches =
     [
-        ["CREATE TABLE t(a, b); CREATE INDEX ta ON t(a); CREATE VIRTUAL TABLE f USING fts5(x); CREATE TABLE u(x UNIQUE)", $"{Many} INSERT INTO t SELECT random(), hex(randomblob(40)) FROM n"],
-        ["INSERT INTO f SELECT b FROM t LIMIT 50", "INSERT INTO u VALUES (1); INSERT INTO u VALUES (1); INSERT INTO u VALUES (2)", "ANALYZE"],
-        ["SELECT b FROM t ORDER BY b LIMIT 3", "SELECT count(*) FROM f WHERE f MATCH 'a*'", "UPDATE OR FAIL u SET x=x+1"],
+        [
+            "CREATE TABLE t(a, b); CREATE INDEX ta ON t(a); CREATE VIRTUAL TABLE f USING fts5(x); CREATE TABLE u(x UNIQUE)",
+            $"{Many} INSERT INTO t SELECT random(), hex(randomblob(40)) FROM n",
+        ],
+        [
+            "INSERT INTO f SELECT b FROM t LIMIT 50",
+            "INSERT INTO u VALUES (1); INSERT INTO u VALUES (1); INSERT INTO u VALUES (2)",
+            "ANALYZE",
+        ],
+        [
+            "SELECT b FROM t ORDER BY b LIMIT 3",
+            "SELECT count(*) FROM f WHERE f MATCH 'a*'",
+            "UPDATE OR FAIL u SET x=x+1",
+        ],
         ["VACUUM"],
-        ["DELETE FROM t WHERE a < 0", "INSERT INTO f(f) VALUES ('integrity-check')", "INSERT INTO missing VALUES (1)", "SELECT count(*), min(b) FROM t"],
+        [
+            "DELETE FROM t WHERE a < 0",
+            "INSERT INTO f(f) VALUES ('integrity-check')",
+            "INSERT INTO missing VALUES (1)",
+            "SELECT count(*), min(b) FROM t",
+        ],
     ];
 
     [Theory]
@@ -84,7 +100,13 @@ public sealed class FaultTests
             return true;
         }
 
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk, OnDiskFull = HasRoom });
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Disk = disk,
+                OnDiskFull = HasRoom,
+            }
+        );
         await database.ExecuteAsync($"CREATE TABLE t(a); {Many} INSERT INTO t SELECT hex(randomblob(1000)) FROM n");
         await database.Machine.CheckpointAsync();
         Func<Task> take = await PrepareAsync(database, what);
@@ -108,10 +130,13 @@ public sealed class FaultTests
         IReadOnlyList<string> files = disk.ListFiles("");
         disk.QuotaBytes = disk.UsedBytes + (200 << 10);
 
-        QueryFailedException failed = await Assert.ThrowsAsync<QueryFailedException>(
-            async () => await (isText
-                ? database.Machine.DumpAsync(Stream.Null, [], TestContext.Current.CancellationToken)
-                : database.Machine.BackupAsync(Stream.Null, cancellation: TestContext.Current.CancellationToken)));
+        QueryFailedException failed = await Assert.ThrowsAsync<QueryFailedException>(async () =>
+            await (
+                isText
+                    ? database.Machine.DumpAsync(Stream.Null, [], TestContext.Current.CancellationToken)
+                    : database.Machine.BackupAsync(Stream.Null, cancellation: TestContext.Current.CancellationToken)
+            )
+        );
 
         Assert.Contains("disk is full", failed.Message, StringComparison.Ordinal);
         Assert.Equal(files, disk.ListFiles(""));
@@ -124,7 +149,8 @@ public sealed class FaultTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(a)");
         int flushes = 0;
-        database.Machine.WriterFiles.InjectFault = (call, _) => call == VfsCall.Flush && flushes++ == 0 ? ResultCode.InputOutputFlush : 0;
+        database.Machine.WriterFiles.InjectFault = (call, _) =>
+            call == VfsCall.Flush && flushes++ == 0 ? ResultCode.InputOutputFlush : 0;
         await Assert.ThrowsAsync<SqliteException>(async () => await database.Machine.CheckpointAsync());
         Assert.True(database.Machine.IsDiscarded);
         Assert.Equal(0UL, database.Machine.Durable.Value);
@@ -136,7 +162,11 @@ public sealed class FaultTests
 
         await database.ReopenAsync();
         Assert.Empty(database.OpenedWith);
-        Assert.Contains("no such table", (await database.QueryAsync("SELECT * FROM t")).FirstFailure!.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "no such table",
+            (await database.QueryAsync("SELECT * FROM t")).FirstFailure!.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -146,13 +176,23 @@ public sealed class FaultTests
         for (int fails = 0; fails < 12; fails++)
         {
             await using TestDatabase database = await TestDatabase.OpenAsync();
-            await database.ExecuteAsync($"CREATE VIRTUAL TABLE f USING fts4(x); {Many} INSERT INTO f SELECT hex(randomblob(30)) FROM n");
+            await database.ExecuteAsync(
+                $"CREATE VIRTUAL TABLE f USING fts4(x); {Many} INSERT INTO f SELECT hex(randomblob(30)) FROM n"
+            );
             await database.ReopenAsync();
             int reads = 0;
-            database.Machine.WriterFiles.InjectFault = (call, _) => call == VfsCall.Read && reads++ == fails ? ResultCode.InputOutput : 0;
+            database.Machine.WriterFiles.InjectFault = (call, _) =>
+                call == VfsCall.Read && reads++ == fails ? ResultCode.InputOutput : 0;
             try
             {
-                Assert.Equal("400", TestDatabase.Text(await database.ExecuteAsync("SELECT count(*) FROM f WHERE f MATCH '0* OR 1* OR 2* OR 3* OR 4* OR 5* OR 6* OR 7* OR 8* OR 9* OR A* OR B* OR C* OR D* OR E* OR F*'")));
+                Assert.Equal(
+                    "400",
+                    TestDatabase.Text(
+                        await database.ExecuteAsync(
+                            "SELECT count(*) FROM f WHERE f MATCH '0* OR 1* OR 2* OR 3* OR 4* OR 5* OR 6* OR 7* OR 8* OR 9* OR A* OR B* OR C* OR D* OR E* OR F*'"
+                        )
+                    )
+                );
             }
             catch (SqliteException)
             {
@@ -207,7 +247,8 @@ public sealed class FaultTests
         {
             Fingerprint next = new Engine(SqliteLibrary.Load(null), foreignKeys: false, SqlRules.Newest).Fingerprint;
             await database.AgreeAsync(SqlCommandCodec.EncodeOffer(new NodeId(1), next));
-            return async () => Assert.Null((await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, next))).Refusal);
+            return async () =>
+                Assert.Null((await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, next))).Refusal);
         }
 
         using var backup = new MemoryStream();
@@ -217,7 +258,13 @@ public sealed class FaultTests
         await database.AgreeAsync(Upload.EncodeBegin(new Upload(hash, bytes.Length, 60)));
         for (int offset = 0; offset < bytes.Length; offset += Upload.PieceBytes)
         {
-            await database.AgreeAsync(Upload.EncodePiece(hash, offset, bytes.AsSpan(offset, Math.Min(Upload.PieceBytes, bytes.Length - offset))));
+            await database.AgreeAsync(
+                Upload.EncodePiece(
+                    hash,
+                    offset,
+                    bytes.AsSpan(offset, Math.Min(Upload.PieceBytes, bytes.Length - offset))
+                )
+            );
         }
 
         return async () => Assert.Null((await database.AgreeAsync(Upload.EncodeEnd(hash))).Refusal);
@@ -229,7 +276,16 @@ public sealed class FaultTests
         var digests = new List<UInt128> { await database.DigestAsync() };
         var answers = new List<string>();
         int calls = 0;
-        await RunAsync(database, _ => { calls++; return 0; }, answers, async () => digests.Add(await database.DigestAsync()));
+        await RunAsync(
+            database,
+            _ =>
+            {
+                calls++;
+                return 0;
+            },
+            answers,
+            async () => digests.Add(await database.DigestAsync())
+        );
         return (answers, digests, calls);
     }
 
@@ -255,7 +311,11 @@ public sealed class FaultTests
 
         try
         {
-            await RunAsync(database, Interfere, answers, () => { committed++; return Task.CompletedTask; });
+            await RunAsync(database, Interfere, answers, () =>
+            {
+                committed++;
+                return Task.CompletedTask;
+            });
             Assert.Fail($"Call {fails} failed with {code}, and nobody has noticed.");
         }
         catch (Exception failure) when (failure is SqliteException or DiskException)
@@ -271,19 +331,29 @@ public sealed class FaultTests
         }
 
         // The commit in progress may or may not have taken effect; no client was acknowledged.
-        int found = database.OpenedWith.Count == 0 ? 0 : int.Parse(database.OpenedWith[0].Value!.Value.Span, CultureInfo.InvariantCulture);
+        int found =
+            database.OpenedWith.Count == 0
+                ? 0
+                : int.Parse(database.OpenedWith[0].Value!.Value.Span, CultureInfo.InvariantCulture);
         Assert.InRange(found, committed, committed + 1);
         Assert.Equal(digests[found], await database.DigestAsync());
         Assert.Equal("ok", (await database.RowsAsync("PRAGMA integrity_check")).Trim('\''));
     }
 
     // A result counts only after its batch commits, because the node does not return it earlier.
-    private static async Task RunAsync(TestDatabase database, Func<VfsCall, int> interfere, List<string> answers, Func<Task> committed)
+    private static async Task RunAsync(
+        TestDatabase database,
+        Func<VfsCall, int> interfere,
+        List<string> answers,
+        Func<Task> committed
+    )
     {
         for (int batch = 0; batch < Batches.Length; batch++)
         {
             database.Machine.WriterFiles.InjectFault = (call, _) => interfere(call);
-            SqlAnswer[] given = await database.ApplyAsync([.. Batches[batch].Select(static sql => TestDatabase.Request(sql))]);
+            SqlAnswer[] given = await database.ApplyAsync([
+                .. Batches[batch].Select(static sql => TestDatabase.Request(sql)),
+            ]);
             byte[] number = System.Text.Encoding.ASCII.GetBytes((batch + 1).ToString(CultureInfo.InvariantCulture));
             await database.CommitAsync(new StateRow("batch"u8.ToArray(), number));
             answers.AddRange(given.Select(TestDatabase.Text));

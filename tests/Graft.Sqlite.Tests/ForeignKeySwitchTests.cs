@@ -22,16 +22,15 @@ public sealed class ForeignKeySwitchTests
         """;
 
     public static TheoryData<string> Migrations =>
-    [
-        // The form that SQLite documents (https://sqlite.org/lang_altertable.html#otheralter) and that Alembic and
-        // Rails use.
-        $"PRAGMA foreign_keys=OFF; BEGIN TRANSACTION; {Rebuild} PRAGMA foreign_key_check; COMMIT; PRAGMA foreign_keys=ON;",
-        $"PRAGMA defer_foreign_keys = ON; PRAGMA foreign_keys = OFF; {Rebuild} PRAGMA foreign_keys = ON; PRAGMA defer_foreign_keys = 0",
-
-        // The form that EF Core uses.
-        $"BEGIN TRANSACTION; CREATE INDEX of_author ON book(author); COMMIT; PRAGMA foreign_keys = 0; BEGIN TRANSACTION; {Rebuild} COMMIT; PRAGMA foreign_keys = 1; BEGIN TRANSACTION; CREATE INDEX names ON author(name); COMMIT;",
-        $"pragma foreign_keys=no; {Rebuild}",
-    ];
+        [
+            // The form that SQLite documents (https://sqlite.org/lang_altertable.html#otheralter) and that Alembic and
+            // Rails use.
+            $"PRAGMA foreign_keys=OFF; BEGIN TRANSACTION; {Rebuild} PRAGMA foreign_key_check; COMMIT; PRAGMA foreign_keys=ON;",
+            $"PRAGMA defer_foreign_keys = ON; PRAGMA foreign_keys = OFF; {Rebuild} PRAGMA foreign_keys = ON; PRAGMA defer_foreign_keys = 0",
+            // The form that EF Core uses.
+            $"BEGIN TRANSACTION; CREATE INDEX of_author ON book(author); COMMIT; PRAGMA foreign_keys = 0; BEGIN TRANSACTION; {Rebuild} COMMIT; PRAGMA foreign_keys = 1; BEGIN TRANSACTION; CREATE INDEX names ON author(name); COMMIT;",
+            $"pragma foreign_keys=no; {Rebuild}",
+        ];
 
     [Theory]
     [MemberData(nameof(Migrations))]
@@ -42,14 +41,23 @@ public sealed class ForeignKeySwitchTests
             await using TestDatabase database = await TestDatabase.OpenAsync();
             await database.ExecuteAsync(Schema);
 
-            SqlAnswer answer = (await database.ExecuteAsync(TestDatabase.Request(migration) with { AllOrNothing = isOne }))[0];
+            SqlAnswer answer = (
+                await database.ExecuteAsync(TestDatabase.Request(migration) with { AllOrNothing = isOne })
+            )[0];
 
             Assert.Null(answer.FirstFailure);
             Assert.Equal("3", await database.RowsAsync("SELECT count(*) FROM book"));
-            Assert.Equal("1", await database.RowsAsync("SELECT \"notnull\" FROM pragma_table_info('author') WHERE name='name'"));
+            Assert.Equal(
+                "1",
+                await database.RowsAsync("SELECT \"notnull\" FROM pragma_table_info('author') WHERE name='name'")
+            );
 
             // Foreign keys are enforced again from the next request.
-            Assert.Contains("FOREIGN KEY", (await database.ExecuteAsync("INSERT INTO book VALUES (4, 99)")).FirstFailure?.Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "FOREIGN KEY",
+                (await database.ExecuteAsync("INSERT INTO book VALUES (4, 99)")).FirstFailure?.Message,
+                StringComparison.Ordinal
+            );
             await database.ExecuteAsync("DELETE FROM author WHERE id=1");
             Assert.Equal("1", await database.RowsAsync("SELECT count(*) FROM book"));
         }
@@ -68,7 +76,11 @@ public sealed class ForeignKeySwitchTests
         Assert.NotNull((await database.ExecuteAsync(sql)).FirstFailure);
 
         Assert.Equal(before, await database.DigestAsync());
-        Assert.Contains("FOREIGN KEY", (await database.ExecuteAsync("INSERT INTO book VALUES (4, 99)")).FirstFailure?.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "FOREIGN KEY",
+            (await database.ExecuteAsync("INSERT INTO book VALUES (4, 99)")).FirstFailure?.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -77,11 +89,21 @@ public sealed class ForeignKeySwitchTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
 
         // A table may be created after rows that reference it.
-        await database.ExecuteAsync("CREATE TABLE author(id INTEGER PRIMARY KEY, name TEXT); CREATE TABLE book(id INTEGER PRIMARY KEY, author INTEGER); INSERT INTO book VALUES (1, 7)");
+        await database.ExecuteAsync(
+            "CREATE TABLE author(id INTEGER PRIMARY KEY, name TEXT); CREATE TABLE book(id INTEGER PRIMARY KEY, author INTEGER); INSERT INTO book VALUES (1, 7)"
+        );
         await database.ExecuteAsync("ALTER TABLE book ADD COLUMN other INTEGER REFERENCES author(id)");
-        Assert.Null((await database.ExecuteAsync("CREATE TABLE old(x INTEGER REFERENCES gone(y)); DROP TABLE old")).FirstFailure);
-        await database.ExecuteAsync("CREATE TABLE gone(y PRIMARY KEY); INSERT INTO gone VALUES (5); CREATE TABLE old(x REFERENCES gone(y)); INSERT INTO old VALUES (5)");
-        Assert.Contains("1 more row", (await database.ExecuteAsync("PRAGMA foreign_keys=OFF; DELETE FROM gone")).FirstFailure?.Message, StringComparison.Ordinal);
+        Assert.Null(
+            (await database.ExecuteAsync("CREATE TABLE old(x INTEGER REFERENCES gone(y)); DROP TABLE old")).FirstFailure
+        );
+        await database.ExecuteAsync(
+            "CREATE TABLE gone(y PRIMARY KEY); INSERT INTO gone VALUES (5); CREATE TABLE old(x REFERENCES gone(y)); INSERT INTO old VALUES (5)"
+        );
+        Assert.Contains(
+            "1 more row",
+            (await database.ExecuteAsync("PRAGMA foreign_keys=OFF; DELETE FROM gone")).FirstFailure?.Message,
+            StringComparison.Ordinal
+        );
         Assert.Null((await database.ExecuteAsync("DROP TABLE gone; CREATE TABLE gone(y PRIMARY KEY)")).FirstFailure);
 
         Assert.Null((await database.ExecuteAsync($"PRAGMA foreign_keys=OFF; {Rebuild}")).FirstFailure);
@@ -115,7 +137,15 @@ public sealed class ForeignKeySwitchTests
     {
         await using TestDatabase one = await TestDatabase.OpenAsync();
         await using TestDatabase other = await TestDatabase.OpenAsync();
-        string[] story = [Schema, "SELECT count(*) FROM book", $"PRAGMA foreign_keys=OFF; {Rebuild}", "SELECT count(*) FROM book", "INSERT INTO book VALUES (9, 2)", "INSERT INTO book VALUES (10, 2)"];
+        string[] story =
+        [
+            Schema,
+            "SELECT count(*) FROM book",
+            $"PRAGMA foreign_keys=OFF; {Rebuild}",
+            "SELECT count(*) FROM book",
+            "INSERT INTO book VALUES (9, 2)",
+            "INSERT INTO book VALUES (10, 2)",
+        ];
         foreach (string sql in story)
         {
             SqlAnswer expected = await one.ExecuteAsync(sql);
@@ -131,8 +161,17 @@ public sealed class ForeignKeySwitchTests
     [Fact]
     public async Task Rule_set_1_rejects_the_pragma()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.First });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
 
-        Assert.Contains("isn't allowed", (await database.ExecuteAsync("PRAGMA foreign_keys=OFF; SELECT 1")).FirstFailure?.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "isn't allowed",
+            (await database.ExecuteAsync("PRAGMA foreign_keys=OFF; SELECT 1")).FirstFailure?.Message,
+            StringComparison.Ordinal
+        );
     }
 }

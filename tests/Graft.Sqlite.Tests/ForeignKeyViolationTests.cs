@@ -6,8 +6,7 @@ namespace Graft.Sqlite.Tests;
 /// </summary>
 public sealed class ForeignKeyViolationTests
 {
-    private const string Schema =
-        """
+    private const string Schema = """
         CREATE TABLE parent(id INTEGER PRIMARY KEY);
         INSERT INTO parent VALUES (1), (2), (4);
         CREATE TABLE child(id INTEGER PRIMARY KEY, parent REFERENCES parent(id));
@@ -16,8 +15,7 @@ public sealed class ForeignKeyViolationTests
         CREATE TABLE keyed(name TEXT, lang TEXT, parent REFERENCES parent, PRIMARY KEY(name, lang)) WITHOUT ROWID;
         """;
 
-    private const string Rows =
-        """
+    private const string Rows = """
         INSERT INTO child VALUES (1, 1), (2, 2), (3, 99);
         INSERT INTO other VALUES (1, 1), (3, 1);
         INSERT INTO plain VALUES (1), (2), (98), (99);
@@ -35,7 +33,8 @@ public sealed class ForeignKeyViolationTests
     [InlineData("ALTER TABLE child RENAME TO kid; UPDATE kid SET parent=1 WHERE id=3; DELETE FROM parent WHERE id=2")]
     [InlineData(
         "CREATE TABLE child2(id INTEGER PRIMARY KEY, parent REFERENCES parent(id)); INSERT INTO child2 SELECT id, "
-            + "parent+2 FROM child; DROP TABLE child; ALTER TABLE child2 RENAME TO child")]
+            + "parent+2 FROM child; DROP TABLE child; ALTER TABLE child2 RENAME TO child"
+    )]
     [InlineData("DROP TABLE parent; CREATE TABLE parent(id INTEGER PRIMARY KEY); INSERT INTO parent VALUES (1), (99)")]
     public async Task A_new_violation_is_rolled_back_even_if_the_request_fixes_another(string sql)
     {
@@ -58,16 +57,20 @@ public sealed class ForeignKeyViolationTests
     [InlineData("DELETE FROM child; DELETE FROM parent WHERE id=4")]
     [InlineData(
         "CREATE TABLE child2(id INTEGER PRIMARY KEY, parent REFERENCES parent(id), extra); INSERT INTO child2(id, "
-            + "parent) SELECT id, parent FROM child; DROP TABLE child; ALTER TABLE child2 RENAME TO child")]
+            + "parent) SELECT id, parent FROM child; DROP TABLE child; ALTER TABLE child2 RENAME TO child"
+    )]
     [InlineData(
         "CREATE TABLE kid(number INTEGER PRIMARY KEY, elder REFERENCES parent(id)); INSERT INTO kid SELECT id, parent "
-            + "FROM child; DROP TABLE child")]
+            + "FROM child; DROP TABLE child"
+    )]
     [InlineData(
         "CREATE TABLE flat(x, parent REFERENCES parent(id)); INSERT INTO flat SELECT 0, parent FROM plain; DROP TABLE "
-            + "plain; ALTER TABLE flat RENAME TO plain")]
+            + "plain; ALTER TABLE flat RENAME TO plain"
+    )]
     [InlineData(
         "ALTER TABLE keyed RENAME TO old; CREATE TABLE keyed(id INTEGER PRIMARY KEY, name, parent REFERENCES parent); "
-            + "INSERT INTO keyed(name, parent) SELECT name, parent FROM old; DROP TABLE old")]
+            + "INSERT INTO keyed(name, parent) SELECT name, parent FROM old; DROP TABLE old"
+    )]
     [InlineData("DROP TABLE child; CREATE TABLE child(id INTEGER PRIMARY KEY, parent REFERENCES parent(id))")]
     public async Task Existing_violations_may_remain(string sql)
     {
@@ -87,7 +90,8 @@ public sealed class ForeignKeyViolationTests
         const string Rename = "PRAGMA foreign_keys=OFF; ALTER TABLE child RENAME TO kid";
         await using TestDatabase database = await OpenAsync(
             "WITH RECURSIVE n(i) AS (SELECT 10 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) INSERT INTO child SELECT "
-                + "i, i FROM n");
+                + "i, i FROM n"
+        );
 
         SqlAnswer dear = (await database.ExecuteAsync(TestDatabase.Request(Rename) with { StepBudget = 100_000 }))[0];
         SqlAnswer answer = await database.ExecuteAsync(Rename);
@@ -103,7 +107,8 @@ public sealed class ForeignKeyViolationTests
         await using TestDatabase database = await OpenAsync(rules: SqlRules.Second);
 
         SqlAnswer swapped = await database.ExecuteAsync(
-            "PRAGMA foreign_keys=OFF; UPDATE child SET parent=1 WHERE id=3; UPDATE child SET parent=99 WHERE id=2");
+            "PRAGMA foreign_keys=OFF; UPDATE child SET parent=1 WHERE id=3; UPDATE child SET parent=99 WHERE id=2"
+        );
         SqlAnswer renamed = await database.ExecuteAsync("PRAGMA foreign_keys=OFF; ALTER TABLE child RENAME TO kid");
 
         Assert.Null(swapped.FirstFailure);
@@ -113,11 +118,19 @@ public sealed class ForeignKeyViolationTests
     // Such rows can only come from a loaded file or from a cluster bootstrapped without foreign keys.
     private static async Task<TestDatabase> OpenAsync(string more = "", SqlRules? rules = null)
     {
-        await using TestDatabase free = await TestDatabase.OpenAsync(
-            static options => options with { ForeignKeys = false });
+        await using TestDatabase free = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                ForeignKeys = false,
+            }
+        );
         Assert.Null((await free.ExecuteAsync(Schema + Rows + more)).FirstFailure);
-        TestDatabase database = await TestDatabase.OpenAsync(
-            options => options with { Rules = rules ?? SqlRules.Newest });
+        TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Rules = rules ?? SqlRules.Newest,
+            }
+        );
         Assert.Null((await SnapshotTests.LoadAsync(database, await BackupAsync(free))).Refusal);
         return database;
     }

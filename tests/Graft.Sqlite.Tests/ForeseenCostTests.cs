@@ -9,28 +9,33 @@ public sealed class ForeseenCostTests
     private static readonly string Hidden = Doubling("SELECT :p(;) AS x", "FROM", "c#");
 
     public static TheoryData<string> Costly =>
-    [
-        Hidden,
-        Doubling("SELECT 1 AS x", "\uFEFFFROM", "c#"),
-        Doubling("SELECT 1 AS x", ", ?1FROM", "c#"),
-        Doubling("SELECT 1 AS x", "FROM", "\"c\"\"#\""),
-        $"CREATE TABLE u(a); CREATE VIEW v AS {Hidden}; INSERT INTO u SELECT * FROM v",
-        "CREATE TABLE u(c0"
-            + string.Concat(Enumerable.Range(1, 40).Select(static i => $", c{i} AS (c{i - 1} + c{i - 1})"))
-            + "); SELECT c40 FROM u",
-    ];
+        [
+            Hidden,
+            Doubling("SELECT 1 AS x", "\uFEFFFROM", "c#"),
+            Doubling("SELECT 1 AS x", ", ?1FROM", "c#"),
+            Doubling("SELECT 1 AS x", "FROM", "\"c\"\"#\""),
+            $"CREATE TABLE u(a); CREATE VIEW v AS {Hidden}; INSERT INTO u SELECT * FROM v",
+            "CREATE TABLE u(c0"
+                + string.Concat(Enumerable.Range(1, 40).Select(static i => $", c{i} AS (c{i - 1} + c{i - 1})"))
+                + "); SELECT c40 FROM u",
+        ];
 
     [Theory]
     [MemberData(nameof(Costly))]
     public async Task Expensive_sql_that_the_rules_miss_is_rejected_before_proposal(string sql)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Rules = SqlRules.Second });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Second,
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE t(a)");
         ICommandGate gate = database.Machine;
 
-        RejectedException refused = Assert.Throws<RejectedException>(
-            () => gate.Admit(SqlWire.Encode(TestDatabase.Request(sql))));
+        RejectedException refused = Assert.Throws<RejectedException>(() =>
+            gate.Admit(SqlWire.Encode(TestDatabase.Request(sql)))
+        );
 
         Assert.StartsWith("the request is too expensive: ", refused.Message, StringComparison.Ordinal);
         byte[] harmless = SqlWire.Encode(TestDatabase.Request("INSERT INTO t VALUES (?)", SqlValue.FromInteger(1)));
@@ -41,8 +46,12 @@ public sealed class ForeseenCostTests
     [Fact]
     public async Task Expensive_sql_aborts_an_interactive_transaction()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Rules = SqlRules.Second });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Second,
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE t(a)");
         using TestTransaction transaction = await TestTransaction.BeginAsync(database, rules: SqlRules.Second);
         Assert.Equal("changed 1 last 1", transaction.Execute("INSERT INTO t VALUES (1)"));
@@ -68,8 +77,12 @@ public sealed class ForeseenCostTests
     [Fact]
     public async Task A_query_is_refused_whatever_rules_are_in_force()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Rules = SqlRules.First });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
 
         SqlAnswer answer = await database.QueryAsync(Hidden);
 
@@ -79,7 +92,12 @@ public sealed class ForeseenCostTests
     private static string Doubling(string first, string from, string name)
     {
         string At(int level) => name.Replace("#", $"{level}", StringComparison.Ordinal);
-        return $"WITH {At(0)} AS ({first})" + string.Concat(Enumerable.Range(1, 40).Select(level =>
-            $", {At(level)} AS (SELECT b.x {from} {At(level - 1)} a, {At(level - 1)} b)")) + $" SELECT x FROM {At(40)}";
+        return $"WITH {At(0)} AS ({first})"
+            + string.Concat(
+                Enumerable
+                    .Range(1, 40)
+                    .Select(level => $", {At(level)} AS (SELECT b.x {from} {At(level - 1)} a, {At(level - 1)} b)")
+            )
+            + $" SELECT x FROM {At(40)}";
     }
 }

@@ -17,13 +17,19 @@ public sealed class FullDiskTests
     [InlineData(false, "WITH old(a) AS (SELECT 1) INSERT INTO t SELECT a FROM old")]
     [InlineData(false, "UPDATE t SET a=1")]
     [InlineData(false, "CREATE TRIGGER x AFTER DELETE ON t BEGIN DELETE FROM t; END")]
-    public void Statements_that_free_space_are_recognized(bool makesRoom, string sql) => Assert.Equal(makesRoom, DiskFullCommandFilter.FreesSpace(Encoding.UTF8.GetBytes(sql)));
+    public void Statements_that_free_space_are_recognized(bool makesRoom, string sql) =>
+        Assert.Equal(makesRoom, DiskFullCommandFilter.FreesSpace(Encoding.UTF8.GetBytes(sql)));
 
     [Fact]
     public async Task On_a_full_disk_rows_can_be_deleted_and_their_space_is_reused()
     {
         long free = 1000 * Mebi;
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { FreeBytes = () => free });
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                FreeBytes = () => free,
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE t(b)");
         for (int i = 0; i < 60; i++)
         {
@@ -54,25 +60,37 @@ public sealed class FullDiskTests
         Assert.True(Takes(database, "VACUUM"));
         await database.ExecuteAsync("VACUUM");
 
-        Assert.InRange(new FileInfo(Assert.Single(Directory.GetFiles(database.Directory, "state-*.db"))).Length, 0, Mebi);
+        Assert.InRange(
+            new FileInfo(Assert.Single(Directory.GetFiles(database.Directory, "state-*.db"))).Length,
+            0,
+            Mebi
+        );
     }
 
     [Fact]
     public async Task A_backup_leaves_room_for_writes()
     {
         long free = 1000 * Mebi;
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { FreeBytes = () => free });
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                FreeBytes = () => free,
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE t(b); INSERT INTO t VALUES(zeroblob(3000000))");
         await database.Machine.CheckpointAsync();
         await database.Machine.BackupAsync(Stream.Null, cancellation: TestContext.Current.CancellationToken);
 
         free = 49 * Mebi;
 
-        QueryFailedException failed = await Assert.ThrowsAsync<QueryFailedException>(async () => await database.Machine.BackupAsync(Stream.Null, cancellation: TestContext.Current.CancellationToken));
+        QueryFailedException failed = await Assert.ThrowsAsync<QueryFailedException>(async () =>
+            await database.Machine.BackupAsync(Stream.Null, cancellation: TestContext.Current.CancellationToken)
+        );
         Assert.Contains("no room for another copy", failed.Message, StringComparison.Ordinal);
     }
 
-    private static bool Takes(TestDatabase database, string sql) => database.Machine.HasRoomFor(SqlWire.Encode(TestDatabase.Request(sql)), database.Machine.IsDiskFull);
+    private static bool Takes(TestDatabase database, string sql) =>
+        database.Machine.HasRoomFor(SqlWire.Encode(TestDatabase.Request(sql)), database.Machine.IsDiskFull);
 
     // Free space is polled at most four times per second.
     private static async Task UntilAsync(TestDatabase database, bool isFull)

@@ -18,7 +18,10 @@ public sealed class GeneratedRightsTests
     [Fact]
     public async Task What_an_account_sees_does_not_depend_on_what_it_may_not_read()
     {
-        ulong count = ulong.Parse(Environment.GetEnvironmentVariable("GRAFT_RIGHTS") ?? "25", CultureInfo.InvariantCulture);
+        ulong count = ulong.Parse(
+            Environment.GetEnvironmentVariable("GRAFT_RIGHTS") ?? "25",
+            CultureInfo.InvariantCulture
+        );
         var seen = new Tally();
         for (ulong seed = 1; seed <= count; seed++)
         {
@@ -44,13 +47,15 @@ public sealed class GeneratedRightsTests
             await CompareAsync(seed, SqlRules.First, seen);
         }
 
-        foreach (string leak in new[]
-        {
-            "SELECT x FROM {0}; INSERT INTO {1} SELECT * FROM {0}",
-            "SELECT 1 FROM (SELECT {2} AS x) JOIN {0} USING(x)",
-            "SELECT x, y FROM (SELECT 1 AS x, 1 AS y WHERE 0) FULL JOIN {0} USING(x, y)",
-            "SELECT x FROM {0} WHERE CASE WHEN x = {2} AND y < 1 THEN abs(-9223372036854775807 - 1) ELSE 1 END",
-        })
+        foreach (
+            string leak in new[]
+            {
+                "SELECT x FROM {0}; INSERT INTO {1} SELECT * FROM {0}",
+                "SELECT 1 FROM (SELECT {2} AS x) JOIN {0} USING(x)",
+                "SELECT x, y FROM (SELECT 1 AS x, 1 AS y WHERE 0) FULL JOIN {0} USING(x, y)",
+                "SELECT x FROM {0} WHERE CASE WHEN x = {2} AND y < 1 THEN abs(-9223372036854775807 - 1) ELSE 1 END",
+            }
+        )
         {
             Assert.Contains(leak, seen.Differences.Keys);
         }
@@ -75,7 +80,10 @@ public sealed class GeneratedRightsTests
             {
                 if (Describe(expected[i], rules) != Describe(actual[i], rules))
                 {
-                    seen.Differences.TryAdd(form, $"Seed {seed}, {(i == 0 ? "written" : "asked")} with {world.Rights}:\n{sql}\ngave\n{Describe(actual[i], rules)}\nand without the hidden rows\n{Describe(expected[i], rules)}");
+                    seen.Differences.TryAdd(
+                        form,
+                        $"Seed {seed}, {(i == 0 ? "written" : "asked")} with {world.Rights}:\n{sql}\ngave\n{Describe(actual[i], rules)}\nand without the hidden rows\n{Describe(expected[i], rules)}"
+                    );
                     if (!form.StartsWith("SELECT", StringComparison.Ordinal))
                     {
                         // Later statements would differ for the same reason.
@@ -87,7 +95,8 @@ public sealed class GeneratedRightsTests
     }
 
     // Rule set 1 also returns step counts, which leak information about every statement, so ignore them.
-    private static string Describe(SqlAnswer answer, SqlRules rules) => $"{TestDatabase.Text(answer)}\n{(rules == SqlRules.First ? 0 : answer.Steps)} steps";
+    private static string Describe(SqlAnswer answer, SqlRules rules) =>
+        $"{TestDatabase.Text(answer)}\n{(rules == SqlRules.First ? 0 : answer.Steps)} steps";
 
     private static async Task<TestDatabase> MakeAsync(RightsDraws world, SqlRules rules, bool isWhole)
     {

@@ -53,7 +53,9 @@ public sealed class GeneratedScriptTests
     public Task Regression_seeds_give_the_same_results_on_all_databases(ulong seed) => CheckAsync(seed);
 
     private static ulong Number(string variable, ulong otherwise) =>
-        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text ? ulong.Parse(text, CultureInfo.InvariantCulture) : otherwise;
+        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
+            ? ulong.Parse(text, CultureInfo.InvariantCulture)
+            : otherwise;
 
     private static async Task CheckAsync(ulong seed)
     {
@@ -64,27 +66,34 @@ public sealed class GeneratedScriptTests
         }
 
         SqlRequest[] least = await LeastAsync(script, seed);
-        Assert.Fail($"Seed {seed}, what is left of its {script.Length} requests:\n{string.Join('\n', least.Select(Agreement.Describe))}\n\n{await FailureAsync(least, seed) ?? failure}");
+        Assert.Fail(
+            $"Seed {seed}, what is left of its {script.Length} requests:\n{string.Join('\n', least.Select(Agreement.Describe))}\n\n{await FailureAsync(least, seed) ?? failure}"
+        );
     }
 
     // Minimizes a failing script by removing requests, then statements, until nothing more can be removed. Split points
     // depend on the script's length, so removing an unrelated request can hide the failure; the next round retries it.
     private static async Task<SqlRequest[]> LeastAsync(SqlRequest[] script, ulong seed)
     {
-        for (bool goesOn = true; goesOn;)
+        for (bool goesOn = true; goesOn; )
         {
             goesOn = false;
             for (int i = script.Length - 1; i >= 0; i--)
             {
                 SqlRequest request = script[i];
-                IEnumerable<SqlRequest[]> smaller = Enumerable.Range(0, request.Statements.Count)
+                IEnumerable<SqlRequest[]> smaller = Enumerable
+                    .Range(0, request.Statements.Count)
                     .Select(at => request with { Statements = [.. request.Statements.Where((_, each) => each != at)] })
                     .Where(static rest => rest.Statements.Count > 0)
                     .Select(rest => (SqlRequest[])[.. script[..i], rest, .. script[(i + 1)..]])
                     .Prepend([.. script[..i], .. script[(i + 1)..]]);
                 foreach (SqlRequest[] tried in smaller)
                 {
-                    if (tried.Length > 0 && await FailureAsync(tried, seed) is not null && !await DiffersInTotalsOnlyAsync(tried, seed))
+                    if (
+                        tried.Length > 0
+                        && await FailureAsync(tried, seed) is not null
+                        && !await DiffersInTotalsOnlyAsync(tried, seed)
+                    )
                     {
                         (script, goesOn) = (tried, true);
                         break;
@@ -101,10 +110,21 @@ public sealed class GeneratedScriptTests
     // affect SQLite's changes(), but not Graft's. The nodes agree with each other in all cases.
     private static async Task<bool> DiffersInTotalsOnlyAsync(SqlRequest[] script, ulong seed)
     {
-        SqlRequest[] without = [.. script.Select(static request => request with
-        {
-            Statements = [.. request.Statements.Select(statement => new SqlStatement(WithoutChanges(statement.Sql, request), statement.Parameters))],
-        })];
+        SqlRequest[] without =
+        [
+            .. script.Select(static request =>
+                request with
+                {
+                    Statements =
+                    [
+                        .. request.Statements.Select(statement => new SqlStatement(
+                            WithoutChanges(statement.Sql, request),
+                            statement.Parameters
+                        )),
+                    ],
+                }
+            ),
+        ];
         return await FailureAsync(script, seed, likePlain: false) is null && await FailureAsync(without, seed) is null;
     }
 
@@ -112,7 +132,10 @@ public sealed class GeneratedScriptTests
     {
         sql = sql.Replace("total_changes()", "3", StringComparison.Ordinal);
         return request.Statements.Any(static other =>
-            other.Sql.StartsWith("END", StringComparison.Ordinal) || other.Sql.StartsWith("COMMIT", StringComparison.Ordinal) || other.Sql.Contains("CREATE TRIGGER", StringComparison.Ordinal))
+            other.Sql.StartsWith("END", StringComparison.Ordinal)
+            || other.Sql.StartsWith("COMMIT", StringComparison.Ordinal)
+            || other.Sql.Contains("CREATE TRIGGER", StringComparison.Ordinal)
+        )
             ? sql.Replace("changes()", "3", StringComparison.Ordinal)
             : sql;
     }

@@ -21,8 +21,15 @@ public sealed class IndexMemoryTests
     {
         for (ulong seed = 1; seed < TestTier.Size(quick: 6UL, all: 20UL); seed++)
         {
-            SqlRequest[] script = [.. new[] { Make, first, second, third, "SELECT 2" }
-                .Select(static sql => TestDatabase.Request(sql) with { AllOrNothing = true })];
+            SqlRequest[] script =
+            [
+                .. new[] { Make, first, second, third, "SELECT 2" }.Select(static sql =>
+                    TestDatabase.Request(sql) with
+                    {
+                        AllOrNothing = true,
+                    }
+                ),
+            ];
 
             await Agreement.OfAsync(script, seed, likePlain: false);
         }

@@ -21,24 +21,26 @@ public sealed class IndexMergeTests
         "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000) "
         + "INSERT INTO f SELECT group_concat(hex(randomblob(8)), ' ') FROM n";
 
-    public static TheoryData<string[]> Scripts => new(
-        [Insert, $"{Merge}; {Fail}"],
-        [$"{Insert}; {Merge}; {Fail}"],
-        [Insert, Fail, $"{Merge}; {Fail}"],
-        [Insert, Add, $"{Merge}; {Fail}"],
-        [Insert, Merge, $"CREATE TABLE u(a); {Fail}", "DROP TABLE f"],
-        [Insert, Merge, Add, "DROP TABLE f"],
-        [Insert, Merge, Add, "ALTER TABLE f RENAME TO g"],
-        [Optimize, Add, "DROP TABLE f"],
-        [Optimize, Add, "ALTER TABLE f RENAME TO g"],
-        [$"{Optimize}; {Add}; DROP TABLE f"],
-        [Insert, MergeAndFail],
-        [$"{Insert}; {MergeAndFail}; {Insert}; SELECT changes(), total_changes(), random()"],
-        [$"BEGIN; {Insert}; {MergeAndFail}; {Insert}; SELECT changes(), total_changes(), random(); COMMIT"],
-        ["INSERT INTO f(f, a) VALUES (NULL, 'one two'), ('merge=2,2', 1), ('nonsense', 1)"],
-        ["INSERT INTO f(f, a) VALUES (NULL, 'one'), ('merge=2,2', 1), (NULL, hex(zeroblob(9000)))"],
-        [Insert, Automerge],
-        [Insert, "INSERT INTO f(f) VALUES ('automerge=8'), ('nonsense')"]);
+    public static TheoryData<string[]> Scripts =>
+        new(
+            [Insert, $"{Merge}; {Fail}"],
+            [$"{Insert}; {Merge}; {Fail}"],
+            [Insert, Fail, $"{Merge}; {Fail}"],
+            [Insert, Add, $"{Merge}; {Fail}"],
+            [Insert, Merge, $"CREATE TABLE u(a); {Fail}", "DROP TABLE f"],
+            [Insert, Merge, Add, "DROP TABLE f"],
+            [Insert, Merge, Add, "ALTER TABLE f RENAME TO g"],
+            [Optimize, Add, "DROP TABLE f"],
+            [Optimize, Add, "ALTER TABLE f RENAME TO g"],
+            [$"{Optimize}; {Add}; DROP TABLE f"],
+            [Insert, MergeAndFail],
+            [$"{Insert}; {MergeAndFail}; {Insert}; SELECT changes(), total_changes(), random()"],
+            [$"BEGIN; {Insert}; {MergeAndFail}; {Insert}; SELECT changes(), total_changes(), random(); COMMIT"],
+            ["INSERT INTO f(f, a) VALUES (NULL, 'one two'), ('merge=2,2', 1), ('nonsense', 1)"],
+            ["INSERT INTO f(f, a) VALUES (NULL, 'one'), ('merge=2,2', 1), (NULL, hex(zeroblob(9000)))"],
+            [Insert, Automerge],
+            [Insert, "INSERT INTO f(f) VALUES ('automerge=8'), ('nonsense')"]
+        );
 
     [Theory]
     [MemberData(nameof(Scripts))]

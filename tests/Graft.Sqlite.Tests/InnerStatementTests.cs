@@ -55,17 +55,20 @@ public sealed class InnerStatementTests
         await database.ExecuteAsync(Schema);
         Assert.Equal(
             "error 1: CHECK constraint failed",
-            TestDatabase.Text(await database.ExecuteAsync("ALTER TABLE t ADD COLUMN b DEFAULT 0 CHECK(b>0)")));
+            TestDatabase.Text(await database.ExecuteAsync("ALTER TABLE t ADD COLUMN b DEFAULT 0 CHECK(b>0)"))
+        );
         Assert.Equal(
             "error 1: NOT NULL constraint failed",
-            TestDatabase.Text(await database.ExecuteAsync("ALTER TABLE t ADD COLUMN b NOT NULL AS (nullif(a, 2))")));
+            TestDatabase.Text(await database.ExecuteAsync("ALTER TABLE t ADD COLUMN b NOT NULL AS (nullif(a, 2))"))
+        );
         Assert.Equal("1|2", (await database.RowsAsync("SELECT a FROM t")).Replace('\n', '|'));
 
         // The check is allowed only as part of ALTER TABLE.
         Assert.Contains(
             "PRAGMA quick_check isn't allowed",
             TestDatabase.Text(await database.ExecuteAsync("SELECT * FROM pragma_quick_check")),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
@@ -77,7 +80,8 @@ public sealed class InnerStatementTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
             "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000)"
-                + " INSERT INTO t SELECT i FROM n");
+                + " INSERT INTO t SELECT i FROM n"
+        );
 
         long plain = (await database.ExecuteAsync("ALTER TABLE t ADD COLUMN b")).Steps;
         long priced = (await database.ExecuteAsync("ALTER TABLE t ADD COLUMN c CHECK(c>0)")).Steps;
@@ -93,13 +97,19 @@ public sealed class InnerStatementTests
         const string Flags = "SELECT name, narg, type, flags & 0x200800 FROM pragma_function_list";
         await using TestDatabase database = await TestDatabase.OpenAsync();
         using SqliteConnection plain = SqliteConnection.Open(
-            SqliteLibrary.Load(null), ":memory:", OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);
-        foreach (string sql in new[]
-        {
-            "CREATE TABLE u(a, b AS (a LIKE 'x%'), c AS (a GLOB 'y*' AND a LIKE 'z!%' ESCAPE '!'))",
-            "CREATE INDEX i ON u(a) WHERE a LIKE 'x%' AND substr(a, 2) LIKE 'y%'",
-            "CREATE TABLE other(a)",
-        })
+            SqliteLibrary.Load(null),
+            ":memory:",
+            OpenFlags.ReadWrite | OpenFlags.NoMutex,
+            vfs: null
+        );
+        foreach (
+            string sql in new[]
+            {
+                "CREATE TABLE u(a, b AS (a LIKE 'x%'), c AS (a GLOB 'y*' AND a LIKE 'z!%' ESCAPE '!'))",
+                "CREATE INDEX i ON u(a) WHERE a LIKE 'x%' AND substr(a, 2) LIKE 'y%'",
+                "CREATE TABLE other(a)",
+            }
+        )
         {
             Assert.Null((await database.ExecuteAsync(sql)).FirstFailure);
             Assert.Equal("1", await database.RowsAsync("SELECT 1"));

@@ -27,7 +27,8 @@ public sealed class InternalTableKeyTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
-            "CREATE VIRTUAL TABLE f USING fts5(a); CREATE INDEX i ON f_data(abs(id)); CREATE INDEX j ON f_content(c0)");
+            "CREATE VIRTUAL TABLE f USING fts5(a); CREATE INDEX i ON f_data(abs(id)); CREATE INDEX j ON f_content(c0)"
+        );
 
         SqlAnswer answer = await database.ExecuteAsync("INSERT INTO f VALUES ('a')");
 
@@ -58,7 +59,8 @@ public sealed class InternalTableKeyTests
             INSERT INTO f_config VALUES ('version', 4);
             {trigger}
             PRAGMA writable_schema=OFF
-            """);
+            """
+        );
 
         SqlAnswer answer = await database.ExecuteAsync("INSERT INTO f VALUES ('a')");
 
@@ -89,7 +91,8 @@ public sealed class InternalTableKeyTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
             $"CREATE VIRTUAL TABLE f USING {module}(a); CREATE TABLE c(a REFERENCES f_content);"
-            + "INSERT INTO f VALUES ('word'); INSERT INTO c VALUES (1)");
+                + "INSERT INTO f VALUES ('word'); INSERT INTO c VALUES (1)"
+        );
 
         SqlAnswer answer = await database.ExecuteAsync(delete);
 
@@ -103,8 +106,12 @@ public sealed class InternalTableKeyTests
     [InlineData(4)]
     public async Task A_key_to_a_column_of_the_schema_table_does_not_halt_the_node(int rules)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            options => options with { Rules = SqlRules.All[rules - 1] });
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Rules = SqlRules.All[rules - 1],
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE t(a UNIQUE); CREATE TABLE c(a REFERENCES sqlite_master)");
         await database.ExecuteAsync("PRAGMA foreign_keys=OFF; ALTER TABLE c ADD b REFERENCES sqlite_master(name)");
 

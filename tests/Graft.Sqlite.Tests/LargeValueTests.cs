@@ -19,13 +19,26 @@ public sealed class LargeValueTests
     public async Task A_value_of_many_megabytes_is_written_changed_and_read()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        await database.ExecuteAsync("CREATE TABLE photo(id INTEGER PRIMARY KEY, name TEXT, taken TEXT DEFAULT CURRENT_TIMESTAMP, data BLOB); CREATE INDEX names ON photo(name)");
+        await database.ExecuteAsync(
+            "CREATE TABLE photo(id INTEGER PRIMARY KEY, name TEXT, taken TEXT DEFAULT CURRENT_TIMESTAMP, data BLOB); CREATE INDEX names ON photo(name)"
+        );
 
-        SqlAnswer answer = await SendAsync(database, SqlWire.Encode(TestDatabase.Request("INSERT INTO photo(name, data) VALUES (?, ?)", SqlValue.FromText("sea"u8.ToArray()), SqlValue.FromBlob(Photo))));
+        SqlAnswer answer = await SendAsync(
+            database,
+            SqlWire.Encode(
+                TestDatabase.Request(
+                    "INSERT INTO photo(name, data) VALUES (?, ?)",
+                    SqlValue.FromText("sea"u8.ToArray()),
+                    SqlValue.FromBlob(Photo)
+                )
+            )
+        );
 
         Assert.Equal("changed 1 last 1", TestDatabase.Text(answer));
         Assert.Null((await database.ExecuteAsync("UPDATE photo SET name='shore' WHERE name='sea'")).FirstFailure);
-        SqlRows rows = Assert.IsType<SqlRows>(Assert.Single((await database.QueryAsync("SELECT data FROM photo WHERE name='shore'")).Results));
+        SqlRows rows = Assert.IsType<SqlRows>(
+            Assert.Single((await database.QueryAsync("SELECT data FROM photo WHERE name='shore'")).Results)
+        );
         Assert.True(rows[0][0].Bytes.Span.SequenceEqual(Photo));
         Assert.Equal("0", await PartsAsync(database));
     }
@@ -83,7 +96,8 @@ public sealed class LargeValueTests
         await database.ExecuteAsync("CREATE VIRTUAL TABLE f USING fts5(a, content=''); CREATE TABLE t(a)");
 
         SqlAnswer answer = await database.ExecuteAsync(
-            $"INSERT INTO f(f, rowid, a) VALUES ('delete', 0, 'a'); {FiveThousandRows}");
+            $"INSERT INTO f(f, rowid, a) VALUES ('delete', 0, 'a'); {FiveThousandRows}"
+        );
 
         Assert.Null(answer.Refusal);
         Assert.Equal(ResultCode.CorruptVirtualTable, answer.FirstFailure?.Code);
@@ -101,7 +115,8 @@ public sealed class LargeValueTests
 
         SqlAnswer answer = await database.ExecuteAsync(
             "BEGIN; INSERT INTO f(a) VALUES (replace(hex(zeroblob(2221)), '0', 'x'));"
-            + "INSERT INTO f(a) VALUES ('b'); COMMIT");
+                + "INSERT INTO f(a) VALUES ('b'); COMMIT"
+        );
 
         Assert.Null(answer.FirstFailure);
         Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM f_data WHERE block IS NULL"));
@@ -115,7 +130,8 @@ public sealed class LargeValueTests
     [InlineData("INSERT INTO f(a) SELECT b FROM t WHERE id < 9000; INSERT INTO f(f) VALUES ('optimize')")]
     public async Task An_index_keeps_all_that_one_request_writes(string sql)
     {
-        const string Rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) "
+        const string Rows =
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) "
             + "INSERT INTO t(b) SELECT 'the common words of row ' || i || ' are always the same here' FROM n";
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE VIRTUAL TABLE f USING fts4(a); CREATE TABLE t(id INTEGER PRIMARY KEY, b)");
@@ -133,7 +149,20 @@ public sealed class LargeValueTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(a, b)");
-        byte[][] commands = [.. Enumerable.Range(1, 3).Select(i => SqlWire.Encode(TestDatabase.Request("INSERT INTO t VALUES (?, ?)", SqlValue.FromInteger(i), SqlValue.FromBlob(Photo.AsMemory(0, i * Mebibyte)))))];
+        byte[][] commands =
+        [
+            .. Enumerable
+                .Range(1, 3)
+                .Select(i =>
+                    SqlWire.Encode(
+                        TestDatabase.Request(
+                            "INSERT INTO t VALUES (?, ?)",
+                            SqlValue.FromInteger(i),
+                            SqlValue.FromBlob(Photo.AsMemory(0, i * Mebibyte))
+                        )
+                    )
+                ),
+        ];
         LogIndex[] places = new LogIndex[commands.Length];
         for (int i = 0; i < commands.Length; i++)
         {
@@ -141,7 +170,9 @@ public sealed class LargeValueTests
             places[i] = new LogIndex(database.Index);
         }
 
-        Assert.Null((await ApplyAsync(database, Upload.EncodeBegin(new Upload(new byte[Upload.HashSize], 5, 60)))).Refusal);
+        Assert.Null(
+            (await ApplyAsync(database, Upload.EncodeBegin(new Upload(new byte[Upload.HashSize], 5, 60)))).Refusal
+        );
         for (int number = 0; number < 7; number++)
         {
             for (int i = 0; i < commands.Length; i++)
@@ -149,7 +180,18 @@ public sealed class LargeValueTests
                 int at = number * CommandParts.PartBytes;
                 if (at < commands[i].Length)
                 {
-                    Assert.Null((await ApplyAsync(database, CommandParts.EncodePart(places[i], number, commands[i].AsSpan(at, Math.Min(CommandParts.PartBytes, commands[i].Length - at))))).Refusal);
+                    Assert.Null(
+                        (
+                            await ApplyAsync(
+                                database,
+                                CommandParts.EncodePart(
+                                    places[i],
+                                    number,
+                                    commands[i].AsSpan(at, Math.Min(CommandParts.PartBytes, commands[i].Length - at))
+                                )
+                            )
+                        ).Refusal
+                    );
                 }
             }
         }
@@ -161,7 +203,11 @@ public sealed class LargeValueTests
         }
 
         Assert.Equal("1|1048576\n2|2097152\n3|3145728", await database.RowsAsync("SELECT a, length(b) FROM t"));
-        Assert.Contains("aren't there any more", (await ApplyAsync(database, CommandParts.EncodeEnd(places[0]))).Refusal?.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "aren't there any more",
+            (await ApplyAsync(database, CommandParts.EncodeEnd(places[0]))).Refusal?.Message,
+            StringComparison.Ordinal
+        );
         Assert.Equal("0", await PartsAsync(database));
     }
 
@@ -169,13 +215,30 @@ public sealed class LargeValueTests
     public async Task A_request_without_one_of_its_parts_isnt_run()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        byte[] command = SqlWire.Encode(TestDatabase.Request("SELECT ?", SqlValue.FromBlob(Photo.AsMemory(0, Mebibyte))));
+        byte[] command = SqlWire.Encode(
+            TestDatabase.Request("SELECT ?", SqlValue.FromBlob(Photo.AsMemory(0, Mebibyte)))
+        );
         await ApplyAsync(database, CommandParts.EncodeBegin(command.Length));
         var place = new LogIndex(database.Index);
-        Assert.Null((await ApplyAsync(database, CommandParts.EncodePart(place, 1, command.AsSpan(CommandParts.PartBytes, CommandParts.PartBytes)))).Refusal);
-        Assert.Contains("another length", (await ApplyAsync(database, CommandParts.EncodePart(place, 0, command.AsSpan(0, 7)))).Refusal?.Message, StringComparison.Ordinal);
+        Assert.Null(
+            (
+                await ApplyAsync(
+                    database,
+                    CommandParts.EncodePart(place, 1, command.AsSpan(CommandParts.PartBytes, CommandParts.PartBytes))
+                )
+            ).Refusal
+        );
+        Assert.Contains(
+            "another length",
+            (await ApplyAsync(database, CommandParts.EncodePart(place, 0, command.AsSpan(0, 7)))).Refusal?.Message,
+            StringComparison.Ordinal
+        );
 
-        Assert.Contains("524288 of", (await ApplyAsync(database, CommandParts.EncodeEnd(place))).Refusal?.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "524288 of",
+            (await ApplyAsync(database, CommandParts.EncodeEnd(place))).Refusal?.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -197,26 +260,42 @@ public sealed class LargeValueTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(a)");
-        byte[] command = SqlWire.Encode(TestDatabase.Request("INSERT INTO t VALUES (?)", SqlValue.FromBlob(Photo.AsMemory(0, Mebibyte))));
+        byte[] command = SqlWire.Encode(
+            TestDatabase.Request("INSERT INTO t VALUES (?)", SqlValue.FromBlob(Photo.AsMemory(0, Mebibyte)))
+        );
 
         SqlAnswer answer = await SendAsync(database, command, user: "nobody");
         Assert.Contains("no user nobody", answer.FirstFailure?.Message, StringComparison.Ordinal);
 
         await ApplyAsync(database, CommandParts.EncodeBegin(command.Length));
         byte[] end = SqlWire.CommandAs("nobody", CommandParts.EncodeEnd(new LogIndex(database.Index)));
-        Assert.Contains("aren't there", (await ApplyAsync(database, end, "nobody")).Refusal?.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "aren't there",
+            (await ApplyAsync(database, end, "nobody")).Refusal?.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Rule_set_1_rejects_chunked_requests()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.First });
-        byte[] command = SqlWire.Encode(TestDatabase.Request("SELECT ?", SqlValue.FromBlob(Photo.AsMemory(0, Mebibyte))));
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
+        byte[] command = SqlWire.Encode(
+            TestDatabase.Request("SELECT ?", SqlValue.FromBlob(Photo.AsMemory(0, Mebibyte)))
+        );
 
         RejectedException rejected = await Assert.ThrowsAsync<RejectedException>(() => SendAsync(database, command));
 
         Assert.Equal(RejectReason.TooLarge, rejected.Reason);
-        Assert.Equal("refused 1: Expected a command of a kind from 1 to 11, found kind 12.", TestDatabase.Text(await ApplyAsync(database, CommandParts.EncodeBegin(5))));
+        Assert.Equal(
+            "refused 1: Expected a command of a kind from 1 to 11, found kind 12.",
+            TestDatabase.Text(await ApplyAsync(database, CommandParts.EncodeBegin(5)))
+        );
     }
 
     private static byte[] MakeBytes(int count)
@@ -237,7 +316,10 @@ public sealed class LargeValueTests
             ReadOnlyMemory<byte> sent = user is null ? part : SqlWire.CommandAs(user, part.Span);
             ReadOnlyMemory<byte> answer = (await database.ApplyCommandsAsync(sent))[0];
             await database.CommitAsync();
-            return new WriteResult(new LogIndex(database.Index), user is null ? answer : SqlWire.AnswerFor(user, answer)!.Value);
+            return new WriteResult(
+                new LogIndex(database.Index),
+                user is null ? answer : SqlWire.AnswerFor(user, answer)!.Value
+            );
         });
         return SqlWire.DecodeAnswer(result.Answer);
     }
@@ -255,7 +337,14 @@ public sealed class LargeValueTests
         byte[] image = await database.ImageAsync();
         string path = Path.Combine(database.Directory, "look.db");
         await File.WriteAllBytesAsync(path, image, TestContext.Current.CancellationToken);
-        using SqliteConnection connection = SqliteConnection.Open(SqliteLibrary.Load(null), path, OpenFlags.ReadWrite, vfs: null);
-        return connection.Scalar("SELECT (SELECT count(*) FROM _graft_load) + (SELECT count(*) FROM _graft_setting WHERE name LIKE 'parts %')");
+        using SqliteConnection connection = SqliteConnection.Open(
+            SqliteLibrary.Load(null),
+            path,
+            OpenFlags.ReadWrite,
+            vfs: null
+        );
+        return connection.Scalar(
+            "SELECT (SELECT count(*) FROM _graft_load) + (SELECT count(*) FROM _graft_setting WHERE name LIKE 'parts %')"
+        );
     }
 }

@@ -50,8 +50,12 @@ public sealed class LoadUnderWayTests
     [Fact]
     public async Task The_check_of_a_superseded_load_does_not_block_the_next_load()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Inline = false });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+            }
+        );
         await SnapshotTests.SendAsync(database, LoadedDatabaseTests.Make(Slow));
         Assert.True(database.Machine.IsPreparingLoad);
 
@@ -73,8 +77,13 @@ public sealed class LoadUnderWayTests
             return hasWaited = true;
         }
 
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            options => options with { Disk = disk, OnDiskFull = HasRoom });
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Disk = disk,
+                OnDiskFull = HasRoom,
+            }
+        );
         byte[] hash = await SnapshotTests.SendAsync(database, bytes);
         disk.QuotaBytes = disk.UsedBytes + room;
 

@@ -44,15 +44,28 @@ public sealed class LoadedDatabaseTests
     [InlineData("PRAGMA page_size=1024")]
     public async Task StatisticsThatNotEverySqliteHasAreLeftOutAsync(string pages)
     {
-        const string Analyzed = "CREATE TABLE t(a); PRAGMA writable_schema=ON; CREATE TABLE sqlite_stat4(tbl, idx, neq, nlt, ndlt, sample); INSERT INTO sqlite_stat4 VALUES ('t', 'i', '1', '0', '0', x'00')";
+        const string Analyzed =
+            "CREATE TABLE t(a); PRAGMA writable_schema=ON; CREATE TABLE sqlite_stat4(tbl, idx, neq, nlt, ndlt, sample); INSERT INTO sqlite_stat4 VALUES ('t', 'i', '1', '0', '0', x'00')";
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        await using TestDatabase first = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.First });
+        await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
 
         Assert.Null((await SnapshotTests.LoadAsync(database, Make($"{pages}; {Analyzed}"))).Refusal);
-        Assert.Contains("the database has sqlite_stat4", (await SnapshotTests.LoadAsync(first, Make($"{pages}; {Analyzed}"))).Refusal?.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "the database has sqlite_stat4",
+            (await SnapshotTests.LoadAsync(first, Make($"{pages}; {Analyzed}"))).Refusal?.Message,
+            StringComparison.Ordinal
+        );
 
         Assert.Equal(Kept, await database.RowsAsync(Rows));
-        Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM sqlite_master WHERE name LIKE 'sqlite_stat%'"));
+        Assert.Equal(
+            "0",
+            await database.RowsAsync("SELECT count(*) FROM sqlite_master WHERE name LIKE 'sqlite_stat%'")
+        );
         Assert.Null((await database.ExecuteAsync("ANALYZE")).FirstFailure);
     }
 
@@ -79,7 +92,12 @@ public sealed class LoadedDatabaseTests
     [Fact]
     public async Task Rule_set_1_renumbers_rows()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.First });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
 
         Assert.Null((await SnapshotTests.LoadAsync(database, Make("PRAGMA page_size=1024"))).Refusal);
 
@@ -94,15 +112,19 @@ public sealed class LoadedDatabaseTests
         {
             using var source = new MemoryStream(file);
             Assert.Equal(
-                (null, null), await database.Machine.ConvertAsync(source, TestContext.Current.CancellationToken));
+                (null, null),
+                await database.Machine.ConvertAsync(source, TestContext.Current.CancellationToken)
+            );
             Assert.Equal(0, source.Position);
         }
 
         byte[] damaged = Make("PRAGMA page_size=1024");
         damaged.AsSpan(1024).Fill(0xAB);
         using var unsent = new MemoryStream(damaged);
-        (Stream? converted, string? refusal) =
-            await database.Machine.ConvertAsync(unsent, TestContext.Current.CancellationToken);
+        (Stream? converted, string? refusal) = await database.Machine.ConvertAsync(
+            unsent,
+            TestContext.Current.CancellationToken
+        );
 
         Assert.Null(converted);
         Assert.StartsWith("the database is damaged", refusal, StringComparison.Ordinal);
@@ -119,7 +141,10 @@ public sealed class LoadedDatabaseTests
     [InlineData("CREATE VIEW last AS SELECT 1", "PRAGMA auto_vacuum=FULL")]
     [InlineData("CREATE VIEW last AS SELECT 1", "PRAGMA page_size=4096", "libsqlite3.so.0")]
     public async Task A_corrupt_freelist_is_detected_regardless_of_the_schema(
-        string last, string pages = "PRAGMA page_size=4096", string? library = null)
+        string last,
+        string pages = "PRAGMA page_size=4096",
+        string? library = null
+    )
     {
         SkipWithout(library);
         string path = $"{TestDatabase.NewRoot()}.db";
@@ -175,8 +200,14 @@ public sealed class LoadedDatabaseTests
         {
             DatabaseFile.Make(path, $"PRAGMA journal_mode={journal}; CREATE TABLE t(a); CREATE VIEW last AS SELECT 1");
             byte[] file = [.. File.ReadAllBytes(path), .. new byte[4096]];
-            using (var other = SqliteConnection.Open(
-                SqliteLibrary.Load(null), path, OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null))
+            using (
+                var other = SqliteConnection.Open(
+                    SqliteLibrary.Load(null),
+                    path,
+                    OpenFlags.ReadWrite | OpenFlags.NoMutex,
+                    vfs: null
+                )
+            )
             {
                 other.Execute("BEGIN IMMEDIATE");
                 Assert.Equal((null, null), FaultsOf(path, library: null));
@@ -185,7 +216,11 @@ public sealed class LoadedDatabaseTests
             file[31]++;
             File.WriteAllBytes(path, file);
             using var writer = SqliteConnection.Open(
-                SqliteLibrary.Load(null), path, OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);
+                SqliteLibrary.Load(null),
+                path,
+                OpenFlags.ReadWrite | OpenFlags.NoMutex,
+                vfs: null
+            );
             writer.Execute("BEGIN IMMEDIATE");
 
             Assert.Contains("never used", FaultsOf(path, library: null).Fault, StringComparison.Ordinal);
@@ -201,8 +236,12 @@ public sealed class LoadedDatabaseTests
     [Fact]
     public async Task Rule_set_2_accepts_a_corrupt_freelist_hidden_by_a_view()
     {
-        await using TestDatabase database =
-            await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.Second });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Second,
+            }
+        );
         string path = $"{TestDatabase.NewRoot()}.db";
         try
         {

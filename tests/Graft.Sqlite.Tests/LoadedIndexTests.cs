@@ -11,13 +11,14 @@ public sealed class LoadedIndexTests
         "INSERT INTO t(a, b) VALUES ('Zoe', 1), ('adam', 2), ('Bert', 3), ('carl', 4), ('Dora', 5), ('emil', 6)";
 
     // The index is built with the first definition, and the schema declares the second.
-    public static TheoryData<string, string> Unfit { get; } = new()
-    {
-        { "CREATE INDEX i ON t(a)", "CREATE INDEX i ON t(a COLLATE NOCASE)" },
-        { "CREATE INDEX i ON t(b)", "CREATE INDEX i ON t(a)" },
-        { "CREATE INDEX i ON t(a) WHERE b>5", "CREATE INDEX i ON t(a) WHERE b>2" },
-        { "CREATE INDEX i ON t(b, a)", "CREATE INDEX i ON t(b, lower(a))" },
-    };
+    public static TheoryData<string, string> Unfit { get; } =
+        new()
+        {
+            { "CREATE INDEX i ON t(a)", "CREATE INDEX i ON t(a COLLATE NOCASE)" },
+            { "CREATE INDEX i ON t(b)", "CREATE INDEX i ON t(a)" },
+            { "CREATE INDEX i ON t(a) WHERE b>5", "CREATE INDEX i ON t(a) WHERE b>2" },
+            { "CREATE INDEX i ON t(b, a)", "CREATE INDEX i ON t(b, lower(a))" },
+        };
 
     [Theory]
     [MemberData(nameof(Unfit))]
@@ -88,7 +89,8 @@ public sealed class LoadedIndexTests
     {
         byte[] file = Make(
             "INSERT INTO t(a) VALUES ('ADAM'); CREATE UNIQUE INDEX i ON t(a)",
-            "CREATE UNIQUE INDEX i ON t(a COLLATE NOCASE)");
+            "CREATE UNIQUE INDEX i ON t(a COLLATE NOCASE)"
+        );
         await using TestDatabase newest = await TestDatabase.OpenAsync();
         string refusal = (await SnapshotTests.LoadAsync(newest, file)).Refusal!.Message;
         Assert.Contains("the index i doesn't fit its table", refusal, StringComparison.Ordinal);
@@ -110,12 +112,17 @@ public sealed class LoadedIndexTests
         byte[] file = Make(
             "CREATE TABLE s(id INTEGER PRIMARY KEY AUTOINCREMENT, a)",
             $"CREATE TABLE sqlite_sequence({columns})",
-            "sqlite_sequence");
+            "sqlite_sequence"
+        );
         await using TestDatabase newest = await TestDatabase.OpenAsync();
         Assert.NotNull((await SnapshotTests.LoadAsync(newest, file)).Refusal);
 
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Rules = SqlRules.Second });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Second,
+            }
+        );
         if ((await SnapshotTests.LoadAsync(database, file)).Refusal is null)
         {
             SqlAnswer answer = await database.ExecuteAsync("INSERT INTO s(a) VALUES (2)");
@@ -130,10 +137,10 @@ public sealed class LoadedIndexTests
     {
         byte[] file = Make(
             "CREATE TABLE v(c, d); CREATE INDEX i ON t(b); INSERT INTO v(rowid, c) SELECT id + 100, id + 70 FROM t",
-            "CREATE INDEX i ON v(c)");
+            "CREATE INDEX i ON v(c)"
+        );
         await using TestDatabase database = await LoadOldAsync(file);
-        await Assert.ThrowsAsync<SqliteException>(
-            () => database.RowsAsync("SELECT d FROM v INDEXED BY i WHERE c>0"));
+        await Assert.ThrowsAsync<SqliteException>(() => database.RowsAsync("SELECT d FROM v INDEXED BY i WHERE c>0"));
         Assert.Null(database.Machine.TakeRepair());
 
         Assert.Null((await database.ExecuteAsync("INSERT INTO t(a) VALUES ('new')")).FirstFailure);
@@ -148,12 +155,18 @@ public sealed class LoadedIndexTests
     [Fact]
     public async Task A_database_is_repaired_before_it_enters_the_log()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Rules = SqlRules.Second });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Second,
+            }
+        );
         using var unfit = new MemoryStream(Make("CREATE INDEX i ON t(a)", "CREATE INDEX i ON t(a COLLATE NOCASE)"));
 
-        (Stream? converted, string? refusal) =
-            await database.Machine.ConvertAsync(unfit, TestContext.Current.CancellationToken);
+        (Stream? converted, string? refusal) = await database.Machine.ConvertAsync(
+            unfit,
+            TestContext.Current.CancellationToken
+        );
 
         Assert.Null(refusal);
         using var sent = new MemoryStream();
@@ -188,7 +201,8 @@ public sealed class LoadedIndexTests
             "CREATE TABLE w(a TEXT PRIMARY KEY, b) WITHOUT ROWID; CREATE INDEX j ON w(b);"
                 + "INSERT INTO w SELECT a, b FROM t",
             "CREATE TABLE w(a TEXT COLLATE NOCASE PRIMARY KEY, b) WITHOUT ROWID",
-            "w");
+            "w"
+        );
         await using TestDatabase newest = await TestDatabase.OpenAsync();
         Assert.Null((await SnapshotTests.LoadAsync(newest, file)).Refusal);
         await using TestDatabase database = await LoadOldAsync(file);
@@ -198,7 +212,8 @@ public sealed class LoadedIndexTests
             Assert.Null((await each.ExecuteAsync("DELETE FROM w WHERE b=3")).FirstFailure);
             Assert.Equal(
                 "'adam'\n'carl'\n'Dora'\n'emil'\n'Zoe'",
-                await each.RowsAsync("SELECT a FROM w NOT INDEXED ORDER BY lower(a)"));
+                await each.RowsAsync("SELECT a FROM w NOT INDEXED ORDER BY lower(a)")
+            );
         }
     }
 
@@ -206,7 +221,9 @@ public sealed class LoadedIndexTests
     public async Task A_full_text_index_with_stored_content_is_rebuilt()
     {
         byte[] file = Make(
-            "CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO f VALUES ('tea'); UPDATE f_content SET c0='milk'", null);
+            "CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO f VALUES ('tea'); UPDATE f_content SET c0='milk'",
+            null
+        );
         await using TestDatabase database = await TestDatabase.OpenAsync();
 
         Assert.Null((await SnapshotTests.LoadAsync(database, file)).Refusal);
@@ -219,8 +236,12 @@ public sealed class LoadedIndexTests
 
     private static async Task<TestDatabase> LoadOldAsync(byte[] file)
     {
-        TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Rules = SqlRules.Second });
+        TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Second,
+            }
+        );
         Assert.Null((await SnapshotTests.LoadAsync(database, file)).Refusal);
         return database;
     }
@@ -232,7 +253,8 @@ public sealed class LoadedIndexTests
         try
         {
             string table = said?.Contains(" ON v(", StringComparison.Ordinal) == true ? ", tbl_name='v'" : "";
-            string change = said is null ? ""
+            string change = said is null
+                ? ""
                 : $"PRAGMA writable_schema=ON; UPDATE sqlite_schema SET sql='{said}'{table} WHERE name='{name}'";
             DatabaseFile.Make(path, $"{Tables}; {Rows}; {built}; {change}");
             return File.ReadAllBytes(path);

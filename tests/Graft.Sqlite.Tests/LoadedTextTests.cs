@@ -24,9 +24,11 @@ public sealed class LoadedTextTests
         /* another; comment */ INSERT INTO log VALUES (0, 'then', total_changes(), changes());
         """;
 
-    private const string Longer = "UPDATE t SET a=hex(zeroblob(3000)) WHERE id=1; INSERT INTO log VALUES (0, 'later', total_changes(), changes());";
+    private const string Longer =
+        "UPDATE t SET a=hex(zeroblob(3000)) WHERE id=1; INSERT INTO log VALUES (0, 'later', total_changes(), changes());";
 
-    private const string RollsBack = "CREATE TABLE u(a UNIQUE); INSERT INTO u VALUES (1); INSERT OR ROLLBACK INTO u VALUES (1); SELECT 1;";
+    private const string RollsBack =
+        "CREATE TABLE u(a UNIQUE); INSERT INTO u VALUES (1); INSERT OR ROLLBACK INTO u VALUES (1); SELECT 1;";
 
     [Theory]
     [InlineData(Story, 7)]
@@ -48,7 +50,15 @@ public sealed class LoadedTextTests
 
         SqlAnswer ran = await RunAsync(pieces, Encoding.UTF8.GetBytes(text), pieceBytes);
         whole.RewindTo(pieces.Index - 1);
-        SqlAnswer asked = (await whole.ExecuteAsync(TestDatabase.Request(text) with { AllOrNothing = true, StepBudget = SqlRequest.StepBudgetMax }))[0];
+        SqlAnswer asked = (
+            await whole.ExecuteAsync(
+                TestDatabase.Request(text) with
+                {
+                    AllOrNothing = true,
+                    StepBudget = SqlRequest.StepBudgetMax,
+                }
+            )
+        )[0];
 
         Assert.Equal(await whole.DigestAsync(), await pieces.DigestAsync());
         Assert.Equal(TestDatabase.Text(asked).Split('\n')[^1], TestDatabase.Text(ran));
@@ -63,14 +73,23 @@ public sealed class LoadedTextTests
         var text = new StringBuilder("BEGIN; CREATE TABLE t(id INTEGER PRIMARY KEY, a, b);\n");
         for (int i = 1; i <= 40_000; i++)
         {
-            text.Append("INSERT INTO t VALUES(").Append(i).Append(",'").Append('x', i % 1000 == 0 ? 9_000 : 40).Append("','").Append('y', i % 1000 == 0 ? 9_000 : 40).Append("');\n");
+            text.Append("INSERT INTO t VALUES(")
+                .Append(i)
+                .Append(",'")
+                .Append('x', i % 1000 == 0 ? 9_000 : 40)
+                .Append("','")
+                .Append('y', i % 1000 == 0 ? 9_000 : 40)
+                .Append("');\n");
         }
 
         text.Append("COMMIT;\n");
         SqlAnswer ran = await RunAsync(database, Encoding.UTF8.GetBytes(text.ToString()), Upload.PieceBytes);
 
         Assert.Null(ran.FirstFailure);
-        Assert.Equal("40000|800020000|1958400", await database.RowsAsync("SELECT count(*), sum(id), sum(length(a)) FROM t"));
+        Assert.Equal(
+            "40000|800020000|1958400",
+            await database.RowsAsync("SELECT count(*), sum(id), sum(length(a)) FROM t")
+        );
         Assert.InRange(ran.Steps, 1, 4_000_000);
     }
 
@@ -79,8 +98,10 @@ public sealed class LoadedTextTests
     public async Task A_script_continues_after_a_rollback()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        string Rows(int value) => string.Concat(Enumerable.Repeat($"INSERT INTO t VALUES ({value}, '{new string('x', 300_000)}');", 4));
-        string text = $"CREATE TABLE t(a, b); BEGIN; {Rows(1)} ROLLBACK; BEGIN; {Rows(2)} COMMIT; BEGIN; {Rows(3)} ROLLBACK; {Rows(4)}";
+        string Rows(int value) =>
+            string.Concat(Enumerable.Repeat($"INSERT INTO t VALUES ({value}, '{new string('x', 300_000)}');", 4));
+        string text =
+            $"CREATE TABLE t(a, b); BEGIN; {Rows(1)} ROLLBACK; BEGIN; {Rows(2)} COMMIT; BEGIN; {Rows(3)} ROLLBACK; {Rows(4)}";
 
         SqlAnswer ran = await RunAsync(database, Encoding.UTF8.GetBytes(text), Upload.PieceBytes);
 
@@ -91,28 +112,66 @@ public sealed class LoadedTextTests
     [Fact]
     public async Task A_failed_script_leaves_no_changes_and_reports_the_reason()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.First });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
         UInt128 before = await database.DigestAsync();
-        byte[] tooLong = Encoding.UTF8.GetBytes($"CREATE TABLE t(a); INSERT INTO t VALUES (x'{new string('0', 2_000_000)}'); SELECT 1;");
+        byte[] tooLong = Encoding.UTF8.GetBytes(
+            $"CREATE TABLE t(a); INSERT INTO t VALUES (x'{new string('0', 2_000_000)}'); SELECT 1;"
+        );
 
-        Assert.StartsWith("error 18: a statement of the text has more than 1 MiB", TestDatabase.Text(await RunAsync(database, tooLong, Upload.PieceBytes)), StringComparison.Ordinal);
-        Assert.StartsWith("error 1: the text has a NUL in it", TestDatabase.Text(await RunAsync(database, "CREATE TABLE t(a); SELECT '\0';"u8.ToArray(), 10)), StringComparison.Ordinal);
-        Assert.StartsWith("refused 9: the request is too expensive", TestDatabase.Text(await RunAsync(database, "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 10000) SELECT count(*) FROM n;"u8.ToArray(), 10, stepBudget: 1)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "error 18: a statement of the text has more than 1 MiB",
+            TestDatabase.Text(await RunAsync(database, tooLong, Upload.PieceBytes)),
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            "error 1: the text has a NUL in it",
+            TestDatabase.Text(await RunAsync(database, "CREATE TABLE t(a); SELECT '\0';"u8.ToArray(), 10)),
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            "refused 9: the request is too expensive",
+            TestDatabase.Text(
+                await RunAsync(
+                    database,
+                    "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 10000) SELECT count(*) FROM n;"u8.ToArray(),
+                    10,
+                    stepBudget: 1
+                )
+            ),
+            StringComparison.Ordinal
+        );
 
         // The upload was discarded, so it cannot be run again.
         byte[] hash = SHA256.HashData(tooLong);
-        Assert.Contains("no load of this name", SqlWire.DecodeAnswer((await database.ApplyCommandsAsync(Upload.EncodeRun(hash, 1)))[0]).Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "no load of this name",
+            SqlWire.DecodeAnswer((await database.ApplyCommandsAsync(Upload.EncodeRun(hash, 1)))[0]).Refusal!.Message,
+            StringComparison.Ordinal
+        );
         await database.CommitAsync();
         Assert.Equal(before, await database.DigestAsync());
     }
 
-    internal static async Task<SqlAnswer> RunAsync(TestDatabase database, byte[] text, int pieceBytes, long stepBudget = SqlRequest.StepBudgetMax)
+    internal static async Task<SqlAnswer> RunAsync(
+        TestDatabase database,
+        byte[] text,
+        int pieceBytes,
+        long stepBudget = SqlRequest.StepBudgetMax
+    )
     {
         byte[] hash = SHA256.HashData(text);
         await SnapshotTests.ExecuteAloneAsync(database, Upload.EncodeBegin(new Upload(hash, text.Length, 100_000)));
         for (int offset = 0; offset < text.Length; offset += pieceBytes)
         {
-            await SnapshotTests.ExecuteAloneAsync(database, Upload.EncodePiece(hash, offset, text.AsSpan(offset, Math.Min(pieceBytes, text.Length - offset))));
+            await SnapshotTests.ExecuteAloneAsync(
+                database,
+                Upload.EncodePiece(hash, offset, text.AsSpan(offset, Math.Min(pieceBytes, text.Length - offset)))
+            );
         }
 
         return await SnapshotTests.ExecuteAloneAsync(database, Upload.EncodeRun(hash, stepBudget));

@@ -30,7 +30,8 @@ public sealed class MemoryLimitTests
             TestDatabase.Request("INSERT INTO t VALUES (1)"),
             TestDatabase.Request($"INSERT INTO t VALUES (2); {Matches}; INSERT INTO t VALUES (3)"),
             TestDatabase.Request($"INSERT INTO t {Matches}"),
-            TestDatabase.Request("INSERT INTO t VALUES (4)"));
+            TestDatabase.Request("INSERT INTO t VALUES (4)")
+        );
 
         Assert.Equal([false, true, true, false], answers.Select(static answer => answer.FirstFailure is not null));
         Assert.Equal(ResultCode.TooBig, answers[1].FirstFailure!.Code);

@@ -18,7 +18,10 @@ public sealed class OwnSqlTests
     [InlineData(4, "rtree(id, x0, x1)", "stat")]
     [InlineData(4, "fts5(a)", "stat")]
     public async Task A_table_named_like_a_shadow_table_of_another_module_is_an_ordinary_table(
-        int rules, string module, string suffix)
+        int rules,
+        string module,
+        string suffix
+    )
     {
         await using TestDatabase database = await OpenAsync(rules);
         await database.ExecuteAsync($"CREATE VIRTUAL TABLE v USING {module}; CREATE TABLE v_{suffix}(name)");
@@ -79,7 +82,8 @@ public sealed class OwnSqlTests
             TestDatabase.Request("INSERT INTO other VALUES (1)"),
             TestDatabase.Request("PRAGMA foreign_keys=OFF; INSERT INTO other VALUES (2)"),
             TestDatabase.Request("INSERT INTO other VALUES (3)"),
-            TestDatabase.Request("INSERT INTO city VALUES ('nowhere')"));
+            TestDatabase.Request("INSERT INTO city VALUES ('nowhere')")
+        );
 
         Assert.Contains("pragma_foreign_key_list", answers[1].Refusal?.Message, StringComparison.Ordinal);
         Assert.Equal(ResultCode.ConstraintForeignKey, answers[3].FirstFailure?.Code);

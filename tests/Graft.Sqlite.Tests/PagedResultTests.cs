@@ -6,7 +6,9 @@ public sealed class PagedResultTests
     public async Task Rows_of_a_large_result_are_decoded_on_demand()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        SqlAnswer answer = await database.QueryAsync("WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i+1 FROM n WHERE i<9999) SELECT i, 'a'||i, NULL FROM n");
+        SqlAnswer answer = await database.QueryAsync(
+            "WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i+1 FROM n WHERE i<9999) SELECT i, 'a'||i, NULL FROM n"
+        );
 
         SqlRows rows = Assert.IsType<SqlRows>(Assert.Single(answer.Results));
 
@@ -24,7 +26,11 @@ public sealed class PagedResultTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         string nulls = string.Join(',', Enumerable.Repeat("NULL", 200));
-        var query = new SqlQuery([new SqlStatement($"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 50000) SELECT {nulls} FROM n")]);
+        var query = new SqlQuery([
+            new SqlStatement(
+                $"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 50000) SELECT {nulls} FROM n"
+            ),
+        ]);
         await database.QueryAsync("SELECT 1");
         long before = GC.GetAllocatedBytesForCurrentThread();
 

@@ -15,8 +15,14 @@ public sealed class PowerLossTests
 
     private static readonly string[] Requests =
     [
-        $"{Many} INSERT INTO t(b) SELECT hex(randomblob(100)) FROM n", "DELETE FROM t WHERE a % 3 = 0", "UPDATE t SET b=b || random() WHERE a % 5 = 0", "INSERT INTO f SELECT b FROM t LIMIT 20",
-        "CREATE TABLE IF NOT EXISTS u(x DEFAULT CURRENT_TIMESTAMP); INSERT INTO u DEFAULT VALUES", "INSERT INTO f(f) VALUES ('optimize')", "DROP TABLE IF EXISTS u", "INSERT INTO t(a) VALUES (1), (1)",
+        $"{Many} INSERT INTO t(b) SELECT hex(randomblob(100)) FROM n",
+        "DELETE FROM t WHERE a % 3 = 0",
+        "UPDATE t SET b=b || random() WHERE a % 5 = 0",
+        "INSERT INTO f SELECT b FROM t LIMIT 20",
+        "CREATE TABLE IF NOT EXISTS u(x DEFAULT CURRENT_TIMESTAMP); INSERT INTO u DEFAULT VALUES",
+        "INSERT INTO f(f) VALUES ('optimize')",
+        "DROP TABLE IF EXISTS u",
+        "INSERT INTO t(a) VALUES (1), (1)",
     ];
 
     [Theory]
@@ -32,7 +38,12 @@ public sealed class PowerLossTests
         foreach (Remains left in losses)
         {
             left.Disk.Crash(CrashMode.Drawn);
-            await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = left.Disk });
+            await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+                options with
+                {
+                    Disk = left.Disk,
+                }
+            );
             ulong found = database.Machine.Durable.Value;
             Assert.InRange(found, left.Durable, left.Applied);
             Assert.Equal("'ok'", await database.RowsAsync("PRAGMA integrity_check"));
@@ -48,12 +59,27 @@ public sealed class PowerLossTests
         }
     }
 
-    private static async Task<(List<SqlRequest> Log, Dictionary<ulong, UInt128> Digests, List<Remains> Losses)> HistoryAsync(SeededRandom random)
+    private static async Task<(
+        List<SqlRequest> Log,
+        Dictionary<ulong, UInt128> Digests,
+        List<Remains> Losses
+    )> HistoryAsync(SeededRandom random)
     {
         // The WAL limit is small enough to force frequent checkpoints.
         var disk = new SimulatedDisk(random);
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { WalBytesMax = 100_000, Disk = disk });
-        var log = new List<SqlRequest> { TestDatabase.Request("CREATE TABLE t(a INTEGER PRIMARY KEY, b); CREATE INDEX tb ON t(b); CREATE VIRTUAL TABLE f USING fts5(x)") };
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                WalBytesMax = 100_000,
+                Disk = disk,
+            }
+        );
+        var log = new List<SqlRequest>
+        {
+            TestDatabase.Request(
+                "CREATE TABLE t(a INTEGER PRIMARY KEY, b); CREATE INDEX tb ON t(b); CREATE VIRTUAL TABLE f USING fts5(x)"
+            ),
+        };
         await database.ExecuteAsync(log[0]);
         await database.Machine.CheckpointAsync();
         var digests = new Dictionary<ulong, UInt128> { [1] = await database.DigestAsync() };
@@ -64,7 +90,12 @@ public sealed class PowerLossTests
         disk.SetRate(DiskCall.Flush, DiskFault.Stall, 500);
         for (int batch = 0; batch < BatchesMax; batch++)
         {
-            SqlRequest[] requests = [.. Enumerable.Range(0, random.Next(1, 3)).Select(_ => TestDatabase.Request(Requests[random.Next(0, Requests.Length - 1)]))];
+            SqlRequest[] requests =
+            [
+                .. Enumerable
+                    .Range(0, random.Next(1, 3))
+                    .Select(_ => TestDatabase.Request(Requests[random.Next(0, Requests.Length - 1)])),
+            ];
             log.AddRange(requests);
             applied = (ulong)log.Count;
             await database.ExecuteAsync(requests);

@@ -11,8 +11,12 @@ public sealed class PragmaNameTests
     [InlineData(3, "CREATE TABLE pragma_table_xinfo(a)", false)]
     public async Task A_name_that_hides_a_pragma_function_is_rejected(int rules, string sql, bool isRejected)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            options => options with { Rules = SqlRules.All[rules - 1] });
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Rules = SqlRules.All[rules - 1],
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE t(a)");
 
         SqlAnswer answer = await database.ExecuteAsync(sql);
@@ -20,6 +24,7 @@ public sealed class PragmaNameTests
         Assert.Equal(isRejected, TestDatabase.Text(answer).Contains("is reserved", StringComparison.Ordinal));
         Assert.Equal(
             isRejected ? "0" : "1",
-            await database.RowsAsync("SELECT count(*) FROM sqlite_master WHERE name LIKE 'pragma%'"));
+            await database.RowsAsync("SELECT count(*) FROM sqlite_master WHERE name LIKE 'pragma%'")
+        );
     }
 }

@@ -141,7 +141,8 @@ public sealed class ProcessStateTests
         await database.ExecuteAsync(Documents);
         SqlRequest request = Request(
             hasLongString ? $"SELECT length(\"{Long}\") AS n" : OverflowThenFail,
-            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 2000) INSERT INTO o SELECT i FROM n");
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 2000) INSERT INTO o SELECT i FROM n"
+        );
 
         SqlAnswer answer = (await database.ExecuteAsync(request with { StepBudget = 100_000 }))[0];
 
@@ -184,6 +185,12 @@ public sealed class ProcessStateTests
     private static SqlRequest Request(params string[] statements) =>
         new([.. statements.Select(static sql => new SqlStatement(sql))]);
 
-    private static Task<TestDatabase> OpenAsync(SqlRules rules) => TestDatabase.OpenAsync(
-        options => options with { Rules = rules, Disk = new SimulatedDisk(new SeededRandom(1)) });
+    private static Task<TestDatabase> OpenAsync(SqlRules rules) =>
+        TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Rules = rules,
+                Disk = new SimulatedDisk(new SeededRandom(1)),
+            }
+        );
 }

@@ -7,7 +7,8 @@ namespace Graft.Sqlite.Tests;
 /// </summary>
 public sealed class ReaderTests
 {
-    private const string Endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n";
+    private const string Endless =
+        "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n";
 
     private const int WalBytes = 64 * 1024;
 
@@ -16,8 +17,15 @@ public sealed class ReaderTests
     [Fact]
     public async Task A_query_is_aborted_at_its_timeout()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Time = new VirtualTime { MovesPerLook = TimeSpan.TicksPerMillisecond } });
-        SqlAnswer answer = await database.QueryAsync(new SqlQuery([TestDatabase.Statement(Endless)]) { TimeMax = TimeSpan.FromSeconds(2) });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Time = new VirtualTime { MovesPerLook = TimeSpan.TicksPerMillisecond },
+            }
+        );
+        SqlAnswer answer = await database.QueryAsync(
+            new SqlQuery([TestDatabase.Statement(Endless)]) { TimeMax = TimeSpan.FromSeconds(2) }
+        );
         Assert.Equal("the query ran for longer than 2 s; narrow it, or allow more", answer.Refusal!.Message);
         Assert.Equal("1", await database.RowsAsync("SELECT 1"));
     }
@@ -29,18 +37,32 @@ public sealed class ReaderTests
         string endless = Endless.Replace("count(*)", "i", StringComparison.Ordinal);
         SqlAnswer rows = await database.QueryAsync(new SqlQuery([TestDatabase.Statement(endless)]) { RowsMax = 10 });
         Assert.Equal("the query has more than 10 rows; ask for fewer, or allow more", rows.Refusal!.Message);
-        SqlAnswer bytes = await database.QueryAsync(new SqlQuery([TestDatabase.Statement(endless)]) { AnswerBytesMax = 1000 });
+        SqlAnswer bytes = await database.QueryAsync(
+            new SqlQuery([TestDatabase.Statement(endless)]) { AnswerBytesMax = 1000 }
+        );
         Assert.Equal("the answer would be longer than 1000 bytes; ask for less, or allow more", bytes.Refusal!.Message);
-        SqlAnswer error = await database.QueryAsync(new SqlQuery([TestDatabase.Statement($"SELECT {new string('a', 300)}")]) { AnswerBytesMax = 256 });
+        SqlAnswer error = await database.QueryAsync(
+            new SqlQuery([TestDatabase.Statement($"SELECT {new string('a', 300)}")]) { AnswerBytesMax = 256 }
+        );
         Assert.Equal("the answer would be longer than 256 bytes; ask for less, or allow more", error.Refusal!.Message);
-        SqlAnswer fits = await database.QueryAsync(new SqlQuery([TestDatabase.Statement("SELECT 1 UNION ALL SELECT 2"), TestDatabase.Statement("SELECT 3")]) { RowsMax = 3 });
+        SqlAnswer fits = await database.QueryAsync(
+            new SqlQuery([TestDatabase.Statement("SELECT 1 UNION ALL SELECT 2"), TestDatabase.Statement("SELECT 3")])
+            {
+                RowsMax = 3,
+            }
+        );
         Assert.Equal("1\n2\n3", TestDatabase.Text(fits));
     }
 
     [Fact]
     public async Task A_query_is_aborted_when_its_caller_cancels()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Inline = false });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+            }
+        );
         using var gone = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
         Task query = StartAsync(database, Endless, gone.Token);
         await gone.CancelAsync();
@@ -54,15 +76,24 @@ public sealed class ReaderTests
     [InlineData(true)]
     public async Task A_remote_query_or_transaction_is_aborted_on_disconnect(bool isTransaction)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Inline = false });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+            }
+        );
         using var gone = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
         SqlTransactionOptions options = new() { StepBudget = long.MaxValue };
         byte[] statements = SqlCommandCodec.Encode(TestDatabase.Request(Endless));
         RemoteCall call = isTransaction
             ? new RemoteCall(RemoteCallKind.Begin, 0, 0, 0, RemoteCall.EncodeOptions(options, statements))
             : new RemoteCall(
-                RemoteCallKind.Read, 0, 0, 0, SqlQueryCodec.Encode(new SqlQuery([new SqlStatement(Endless)])));
+                RemoteCallKind.Read,
+                0,
+                0,
+                0,
+                SqlQueryCodec.Encode(new SqlQuery([new SqlStatement(Endless)]))
+            );
         Task<ReadOnlyMemory<byte>> answer = database.Machine.QueryAsync(call.Encode(), gone.Token).AsTask();
 
         await gone.CancelAsync();
@@ -83,7 +114,12 @@ public sealed class ReaderTests
     [Fact]
     public async Task A_query_waits_when_all_readers_are_busy()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Inline = false });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+            }
+        );
         using var gone = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
         using var impatient = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
         Task[] busy = [.. Enumerable.Range(0, 16).Select(_ => StartAsync(database, Endless, gone.Token))];
@@ -106,11 +142,20 @@ public sealed class ReaderTests
     {
         await using TestDatabase other = await TestDatabase.OpenAsync();
         await other.ExecuteAsync("CREATE TABLE t AS SELECT 'new' AS a");
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Inline = false, ReadersMax = 2 });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+                ReadersMax = 2,
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE t AS SELECT 'old' AS a");
         using var gone = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
         Task[] busy = [StartAsync(database, Endless, gone.Token), StartAsync(database, Endless, gone.Token)];
-        Task<SqlAnswer>[] waiting = [.. Enumerable.Range(0, 5).Select(_ => StartAsync(database, "SELECT a FROM t", Cancellation))];
+        Task<SqlAnswer>[] waiting =
+        [
+            .. Enumerable.Range(0, 5).Select(_ => StartAsync(database, "SELECT a FROM t", Cancellation)),
+        ];
 
         await database.RestoreAsync(await other.ImageAsync(), 9);
         foreach (Task<SqlAnswer> one in waiting)
@@ -130,7 +175,13 @@ public sealed class ReaderTests
     [Fact]
     public async Task Disposing_aborts_running_and_queued_queries()
     {
-        TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Inline = false, ReadersMax = 1 });
+        TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+                ReadersMax = 1,
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE t(a)");
         Task<SqlAnswer> busy = StartAsync(database, Endless, Cancellation);
         Task<SqlAnswer> waiting = StartAsync(database, "SELECT 1", Cancellation);
@@ -142,7 +193,9 @@ public sealed class ReaderTests
     [Fact]
     public async Task A_reader_that_blocks_a_wal_reset_is_aborted()
     {
-        await using TestDatabase database = await OpenWithSmallWalAsync(new VirtualTime { MovesPerLook = TimeSpan.TicksPerMillisecond });
+        await using TestDatabase database = await OpenWithSmallWalAsync(
+            new VirtualTime { MovesPerLook = TimeSpan.TicksPerMillisecond }
+        );
         Task<SqlAnswer> busy = StartAsync(database, Endless + ", t", Cancellation, TimeSpan.FromMinutes(10));
         await WriteUntilAsync(database, () => busy.IsCompleted);
 
@@ -189,7 +242,11 @@ public sealed class ReaderTests
         {
             while (!Volatile.Read(ref isOver))
             {
-                SqlAnswer answer = await StartAsync(database, Endless.Replace("FROM n)", "FROM n WHERE i < 100000)", StringComparison.Ordinal) + ", t", Cancellation);
+                SqlAnswer answer = await StartAsync(
+                    database,
+                    Endless.Replace("FROM n)", "FROM n WHERE i < 100000)", StringComparison.Ordinal) + ", t",
+                    Cancellation
+                );
 
                 // Advancing the clock makes the last queries appear to have run for two seconds.
                 Assert.True(answer.Refusal is null || Volatile.Read(ref isOver), answer.Refusal?.Message);
@@ -200,15 +257,21 @@ public sealed class ReaderTests
     [Fact]
     public async Task A_digest_that_blocks_a_wal_reset_aborts_no_query_and_eventually_fails()
     {
-        await using TestDatabase database = await OpenWithSmallWalAsync(new VirtualTime { MovesPerLook = TimeSpan.TicksPerMillisecond });
-        await database.ExecuteAsync($"CREATE TABLE u AS {Endless.Replace("FROM n)", "FROM n WHERE i < 5000)", StringComparison.Ordinal).Replace("count(*)", "i", StringComparison.Ordinal)}");
+        await using TestDatabase database = await OpenWithSmallWalAsync(
+            new VirtualTime { MovesPerLook = TimeSpan.TicksPerMillisecond }
+        );
+        await database.ExecuteAsync(
+            $"CREATE TABLE u AS {Endless.Replace("FROM n)", "FROM n WHERE i < 5000)", StringComparison.Ordinal).Replace("count(*)", "i", StringComparison.Ordinal)}"
+        );
         using IStateDigest digest = (await database.Machine.BeginDigestAsync())!;
         Task<SqlAnswer> busy = StartAsync(database, Endless + ", t", Cancellation, TimeSpan.FromMinutes(10));
         await WriteUntilAsync(database, () => database.Machine.WalBytes > 60 * WalBytes);
         Assert.False(busy.IsCompleted);
 
         await WriteUntilAsync(database, () => database.Machine.WalBytes > 70 * WalBytes);
-        SqliteException givenUp = await Assert.ThrowsAsync<SqliteException>(async () => await digest.ComputeAsync(Cancellation));
+        SqliteException givenUp = await Assert.ThrowsAsync<SqliteException>(async () =>
+            await digest.ComputeAsync(Cancellation)
+        );
         Assert.Contains("held back the WAL", givenUp.Message, StringComparison.Ordinal);
         digest.Dispose();
         await WriteUntilAsync(database, () => busy.IsCompleted);
@@ -232,11 +295,17 @@ public sealed class ReaderTests
     [Fact]
     public async Task A_query_sees_one_snapshot_despite_concurrent_commits()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Inline = false });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (0)");
         for (int i = 1; i < 30; i++)
         {
-            const string Slow = "SELECT a FROM t; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) SELECT count(*) FROM n; SELECT a FROM t";
+            const string Slow =
+                "SELECT a FROM t; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) SELECT count(*) FROM n; SELECT a FROM t";
             Task<SqlAnswer> query = StartAsync(database, Slow, Cancellation);
             await database.ExecuteAsync("UPDATE t SET a=a+1");
             string[] lines = TestDatabase.Text(await query).Split('\n');
@@ -247,7 +316,14 @@ public sealed class ReaderTests
 
     private static async Task<TestDatabase> OpenWithSmallWalAsync(VirtualTime time)
     {
-        TestDatabase database = await TestDatabase.OpenAsync(options => options with { Inline = false, WalBytesMax = WalBytes, Time = time });
+        TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Inline = false,
+                WalBytesMax = WalBytes,
+                Time = time,
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1), (randomblob(2000000))");
         return database;
     }
@@ -262,9 +338,19 @@ public sealed class ReaderTests
         }
     }
 
-    private static async Task<SqlAnswer> StartAsync(TestDatabase database, string sql, CancellationToken cancellation, TimeSpan? most = null)
+    private static async Task<SqlAnswer> StartAsync(
+        TestDatabase database,
+        string sql,
+        CancellationToken cancellation,
+        TimeSpan? most = null
+    )
     {
         var query = new SqlQuery([TestDatabase.Statement(sql)]);
-        return SqlWire.DecodeAnswer(await database.Machine.QueryAsync(SqlWire.Encode(most is { } time ? query with { TimeMax = time } : query), cancellation));
+        return SqlWire.DecodeAnswer(
+            await database.Machine.QueryAsync(
+                SqlWire.Encode(most is { } time ? query with { TimeMax = time } : query),
+                cancellation
+            )
+        );
     }
 }

@@ -40,7 +40,8 @@ public sealed class RecursiveTriggerTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
             "CREATE TABLE n(a); CREATE TRIGGER again AFTER INSERT ON n WHEN new.a"
-                + " BEGIN INSERT INTO n VALUES (new.a - 1); END");
+                + " BEGIN INSERT INTO n VALUES (new.a - 1); END"
+        );
 
         SqlAnswer answer = await database.ExecuteAsync("PRAGMA recursive_triggers=ON; INSERT INTO n VALUES (900)");
         Assert.Null(answer.FirstFailure);

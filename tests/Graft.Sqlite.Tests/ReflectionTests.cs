@@ -7,8 +7,7 @@ namespace Graft.Sqlite.Tests;
 /// </summary>
 public sealed class ReflectionTests
 {
-    private const string Schema =
-        """
+    private const string Schema = """
         CREATE TABLE customer(id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT NOT NULL DEFAULT 'x',
           mail VARCHAR(80) COLLATE NOCASE UNIQUE, CHECK (name <> ''));
         CREATE TABLE orders(id INTEGER PRIMARY KEY, customer INT REFERENCES customer(id) ON DELETE CASCADE,
@@ -37,9 +36,10 @@ public sealed class ReflectionTests
         "SELECT sql FROM  (SELECT * FROM sqlite_master UNION ALL   SELECT * FROM sqlite_temp_master) "
             + "WHERE name = 'paid' AND type='view'",
         "SELECT sql FROM \"main\".sqlite_master WHERE name = 'large' AND type = 'index'",
-        "PRAGMA main.table_xinfo(\"orders\")", "PRAGMA temp.table_xinfo(\"orders\")",
-        "PRAGMA main.foreign_key_list(\"orders\")", "PRAGMA main.index_list(\"customer\")",
-
+        "PRAGMA main.table_xinfo(\"orders\")",
+        "PRAGMA temp.table_xinfo(\"orders\")",
+        "PRAGMA main.foreign_key_list(\"orders\")",
+        "PRAGMA main.index_list(\"customer\")",
         // Django (django/db/backends/sqlite3/introspection.py and operations.py).
         "SELECT name, type FROM sqlite_master WHERE type in ('table', 'view') "
             + "AND NOT name='sqlite_sequence' ORDER BY name",
@@ -47,12 +47,10 @@ public sealed class ReflectionTests
         "SELECT sql, type FROM sqlite_master WHERE tbl_name = 'customer' AND type IN ('table', 'view')",
         "WITH tables AS (SELECT 'customer' name UNION SELECT sqlite_master.name FROM sqlite_master "
             + "JOIN tables ON (sql LIKE '%references ' || tables.name || '(%')) SELECT name FROM tables",
-
         // Rails (activerecord/lib/active_record/connection_adapters/sqlite3/schema_statements.rb).
         "SELECT name FROM sqlite_master WHERE name <> 'sqlite_sequence' AND type IN ('table','view')",
         "SELECT sql\nFROM sqlite_master\nWHERE name = 'large' AND type = 'index'\nUNION ALL\n"
             + "SELECT sql\nFROM sqlite_temp_master\nWHERE name = 'large' AND type = 'index'",
-
         // Entity Framework Core (src/EFCore.Sqlite.Core/Scaffolding/Internal/SqliteDatabaseModelFactory.cs).
         "SELECT COUNT(*) FROM \"sqlite_master\" WHERE \"name\" = 'geometry_columns' AND \"type\" = 'table'",
         "SELECT \"name\", \"type\" FROM \"sqlite_master\" WHERE \"type\" IN ('table', 'view') "
@@ -60,7 +58,6 @@ public sealed class ReflectionTests
         "SELECT \"name\", \"type\", \"notnull\", \"dflt_value\", \"hidden\" FROM pragma_table_xinfo('orders') "
             + "WHERE \"hidden\" IN (0, 2, 3) ORDER BY \"cid\"",
         "SELECT DISTINCT \"id\", \"table\", \"on_delete\" FROM pragma_foreign_key_list('orders') ORDER BY \"id\"",
-
         // Queries written by hand or by other tools.
         "SELECT count(*) FROM sqlite_master",
         "SELECT type, name, tbl_name, sql FROM sqlite_schema ORDER BY rowid",
@@ -75,18 +72,25 @@ public sealed class ReflectionTests
         "SELECT 'sqlite_master', \"sqlite_master\" FROM pair UNION SELECT 1, \"sqlite_schema\"",
         "SELECT schema, name, type, ncol, wr, strict FROM pragma_table_list WHERE schema='main' ORDER BY name",
         "SELECT name, ncol FROM pragma_table_list('orders')",
-        "SELECT * FROM tables ORDER BY t", "SELECT x.t FROM main.tables AS x ORDER BY 1", "SELECT * FROM first",
+        "SELECT * FROM tables ORDER BY t",
+        "SELECT x.t FROM main.tables AS x ORDER BY 1",
+        "SELECT * FROM first",
         "SELECT * FROM numbered ORDER BY name",
         "WITH tables AS (SELECT 1 AS t) SELECT * FROM tables",
-        "PRAGMA table_info(_graft_row)", "PRAGMA index_list('_graft_row')",
-        "SELECT * FROM pragma_table_info('_graft_setting')", "PRAGMA table_list(_graft_row)",
-        "SELECT tbl, idx FROM sqlite_stat1 ORDER BY 1, 2", "SELECT * FROM sqlite_sequence", "PRAGMA foreign_key_check",
+        "PRAGMA table_info(_graft_row)",
+        "PRAGMA index_list('_graft_row')",
+        "SELECT * FROM pragma_table_info('_graft_setting')",
+        "PRAGMA table_list(_graft_row)",
+        "SELECT tbl, idx FROM sqlite_stat1 ORDER BY 1, 2",
+        "SELECT * FROM sqlite_sequence",
+        "PRAGMA foreign_key_check",
     ];
 
     // These results differ between nodes, so writes may not use them.
     private static readonly string[] Local =
     [
-        "SELECT name FROM pragma_database_list WHERE name <> 'temp'", "PRAGMA integrity_check",
+        "SELECT name FROM pragma_database_list WHERE name <> 'temp'",
+        "PRAGMA integrity_check",
         "SELECT count(*) FROM sqlite_schema WHERE rootpage > 0",
     ];
 
@@ -133,11 +137,15 @@ public sealed class ReflectionTests
     [InlineData("DELETE FROM found WHERE n < (SELECT count(*) FROM sqlite_master WHERE substr(name, 1, 6)='_graft')")]
     [InlineData("WITH t AS (SELECT name FROM sqlite_master) INSERT INTO found(name) SELECT name FROM t")]
     [InlineData("DROP TABLE found; CREATE TABLE found AS SELECT name, sql FROM sqlite_master WHERE name <> 'found'")]
-    [InlineData("UPDATE \"sqlite_sequence\" SET \"seq\" = 0 WHERE \"name\" IN ('customer'); "
-        + "INSERT INTO customer(mail) VALUES ('b'); UPDATE found SET n=last_insert_rowid()")]
+    [InlineData(
+        "UPDATE \"sqlite_sequence\" SET \"seq\" = 0 WHERE \"name\" IN ('customer'); "
+            + "INSERT INTO customer(mail) VALUES ('b'); UPDATE found SET n=last_insert_rowid()"
+    )]
     [InlineData("DELETE FROM found; DELETE FROM sqlite_master")]
-    [InlineData("ALTER TABLE found RENAME n TO tables; DELETE FROM found AS main "
-        + "WHERE EXISTS (SELECT 1 FROM (SELECT 2 AS tables) AS other WHERE other.tables = main.tables)")]
+    [InlineData(
+        "ALTER TABLE found RENAME n TO tables; DELETE FROM found AS main "
+            + "WHERE EXISTS (SELECT 1 FROM (SELECT 2 AS tables) AS other WHERE other.tables = main.tables)"
+    )]
     public async Task Writes_that_read_the_schema_behave_as_in_plain_SQLite(string sql)
     {
         const string Found = "CREATE TABLE found(name, n); INSERT INTO found VALUES ('a', 1)";

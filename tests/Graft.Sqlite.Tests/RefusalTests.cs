@@ -6,14 +6,21 @@ namespace Graft.Sqlite.Tests;
 /// </summary>
 public sealed class RefusalTests
 {
-    private const string Tables = "CREATE TABLE t(a); CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO t VALUES (1); ANALYZE; CREATE VIEW v AS SELECT 1 AS a";
+    private const string Tables =
+        "CREATE TABLE t(a); CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO t VALUES (1); ANALYZE; CREATE VIEW v AS SELECT 1 AS a";
 
     [Theory]
     [InlineData("ATTACH 'other.db' AS o", Refusals.Attach)]
     [InlineData("ATTACH ':memory:' AS o", Refusals.Attach)]
     [InlineData("DETACH main", Refusals.Attach)]
-    [InlineData("SELECT load_extension('x')", "load_extension isn't allowed: code has to be the same on every node; ask for it to be built in")]
-    [InlineData("SELECT fts3_tokenizer('simple')", "fts3_tokenizer isn't allowed: code has to be the same on every node; ask for it to be built in")]
+    [InlineData(
+        "SELECT load_extension('x')",
+        "load_extension isn't allowed: code has to be the same on every node; ask for it to be built in"
+    )]
+    [InlineData(
+        "SELECT fts3_tokenizer('simple')",
+        "fts3_tokenizer isn't allowed: code has to be the same on every node; ask for it to be built in"
+    )]
     [InlineData("CREATE TEMP TABLE q(a)", Refusals.Temporary)]
     [InlineData("CREATE TEMPORARY VIEW q AS SELECT 1", Refusals.Temporary)]
     [InlineData("CREATE TEMP TRIGGER q AFTER INSERT ON t BEGIN SELECT 1; END", Refusals.Temporary)]
@@ -44,8 +51,14 @@ public sealed class RefusalTests
     [InlineData("SELECT value FROM t, (SELECT * FROM _graft_setting)", Refusals.Own)]
     [InlineData("EXPLAIN SELECT 1", Refusals.Explain)]
     [InlineData("EXPLAIN QUERY PLAN SELECT * FROM t", Refusals.Explain)]
-    [InlineData("CREATE VIRTUAL TABLE d USING dbstat", "the module dbstat isn't allowed: what it reads differs between nodes")]
-    [InlineData("CREATE VIRTUAL TABLE d USING fts3tokenize", "the module fts3tokenize isn't allowed: what it reads differs between nodes")]
+    [InlineData(
+        "CREATE VIRTUAL TABLE d USING dbstat",
+        "the module dbstat isn't allowed: what it reads differs between nodes"
+    )]
+    [InlineData(
+        "CREATE VIRTUAL TABLE d USING fts3tokenize",
+        "the module fts3tokenize isn't allowed: what it reads differs between nodes"
+    )]
     [InlineData("PRAGMA foreign_keys=OFF", "PRAGMA foreign_keys=OFF holds for one request")]
     [InlineData("PRAGMA recursive_triggers=ON", "PRAGMA recursive_triggers=ON holds for one request")]
     [InlineData("PRAGMA /**/ secure_delete=ON", "PRAGMA secure_delete isn't allowed here: ")]
@@ -58,7 +71,10 @@ public sealed class RefusalTests
     [InlineData("SELECT * FROM pragma_freelist_count()", "PRAGMA freelist_count isn't allowed here: ")]
     [InlineData("SELECT * FROM pragma_data_version", "PRAGMA data_version isn't allowed here: ")]
     [InlineData("SELECT * FROM pragma_compile_options", "PRAGMA compile_options isn't allowed here: ")]
-    [InlineData("WITH x AS (SELECT * FROM pragma_database_list) SELECT * FROM x", "PRAGMA database_list isn't allowed here: ")]
+    [InlineData(
+        "WITH x AS (SELECT * FROM pragma_database_list) SELECT * FROM x",
+        "PRAGMA database_list isn't allowed here: "
+    )]
     public async Task A_forbidden_statement_fails_with_Grafts_message(string sql, string message)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -84,14 +100,27 @@ public sealed class RefusalTests
     public async Task ARowidOfAViewIsntReturnedAsync(string sql)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        await database.ExecuteAsync(Tables + "; CREATE TABLE u(a, b); INSERT INTO u VALUES (1, 2); CREATE VIEW w AS SELECT a, b FROM u");
-        await database.ExecuteAsync("CREATE TRIGGER i INSTEAD OF INSERT ON w BEGIN INSERT INTO u VALUES (new.a, new.b); END");
+        await database.ExecuteAsync(
+            Tables + "; CREATE TABLE u(a, b); INSERT INTO u VALUES (1, 2); CREATE VIEW w AS SELECT a, b FROM u"
+        );
+        await database.ExecuteAsync(
+            "CREATE TRIGGER i INSTEAD OF INSERT ON w BEGIN INSERT INTO u VALUES (new.a, new.b); END"
+        );
         await database.ExecuteAsync("CREATE TRIGGER c INSTEAD OF UPDATE ON w BEGIN UPDATE u SET a=new.a; END");
 
-        Assert.Matches($"^({Refusals.ViewRowId}|no such column: (rowid|oid))$", (await database.ExecuteAsync(sql)).FirstFailure!.Message);
+        Assert.Matches(
+            $"^({Refusals.ViewRowId}|no such column: (rowid|oid))$",
+            (await database.ExecuteAsync(sql)).FirstFailure!.Message
+        );
 
-        Assert.Equal("1", TestDatabase.Text(await database.ExecuteAsync("INSERT INTO w(a) SELECT rowid FROM t RETURNING a")));
-        Assert.Equal("3", TestDatabase.Text(await database.ExecuteAsync("INSERT INTO u(a) VALUES (1) RETURNING rowid")));
+        Assert.Equal(
+            "1",
+            TestDatabase.Text(await database.ExecuteAsync("INSERT INTO w(a) SELECT rowid FROM t RETURNING a"))
+        );
+        Assert.Equal(
+            "3",
+            TestDatabase.Text(await database.ExecuteAsync("INSERT INTO u(a) VALUES (1) RETURNING rowid"))
+        );
     }
 
     /// <summary>
@@ -101,17 +130,30 @@ public sealed class RefusalTests
     [Theory]
     [InlineData("; /* none */ ;UPDATE u SET (a, b)=(SELECT 1, 2) FROM w")]
     [InlineData("UPDATE u SET (a, b)=(SELECT 1, 2 FROM (SELECT u.a AS x FROM t LIMIT 3) s JOIN u AS o ON 1) FROM w")]
-    [InlineData("SELECT 1; WITH c AS (SELECT 1) UPDATE u SET b=1, (a)=((SELECT 1 FROM (SELECT u.a FROM t GROUP BY 1), t)) FROM w, c WHERE w.a=1")]
+    [InlineData(
+        "SELECT 1; WITH c AS (SELECT 1) UPDATE u SET b=1, (a)=((SELECT 1 FROM (SELECT u.a FROM t GROUP BY 1), t)) FROM w, c WHERE w.a=1"
+    )]
     [InlineData("CREATE TRIGGER r AFTER INSERT ON t BEGIN SELECT 1; UPDATE u SET (a, b)=(SELECT 1, 2) FROM w; END")]
     public async Task A_row_value_subquery_in_update_from_is_rejected(string sql)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        await database.ExecuteAsync(Tables + "; CREATE TABLE u(a, b); INSERT INTO u VALUES (1, 2); CREATE VIEW w AS SELECT a FROM u UNION ALL SELECT a FROM t");
+        await database.ExecuteAsync(
+            Tables
+                + "; CREATE TABLE u(a, b); INSERT INTO u VALUES (1, 2); CREATE VIEW w AS SELECT a FROM u UNION ALL SELECT a FROM t"
+        );
 
         Assert.Equal(Refusals.RowBesideFrom, (await database.ExecuteAsync(sql)).Refusal?.Message);
 
-        Assert.Equal("changed 1 last 0", TestDatabase.Text(await database.ExecuteAsync("UPDATE u SET (a, b)=(SELECT 3, 4 FROM t) WHERE a IN (SELECT a FROM w)")));
-        Assert.Equal("changed 1 last 0", TestDatabase.Text(await database.ExecuteAsync("UPDATE u SET (a, b)=(s.x, 5) FROM (SELECT 7 AS x FROM t) s")));
+        Assert.Equal(
+            "changed 1 last 0",
+            TestDatabase.Text(
+                await database.ExecuteAsync("UPDATE u SET (a, b)=(SELECT 3, 4 FROM t) WHERE a IN (SELECT a FROM w)")
+            )
+        );
+        Assert.Equal(
+            "changed 1 last 0",
+            TestDatabase.Text(await database.ExecuteAsync("UPDATE u SET (a, b)=(s.x, 5) FROM (SELECT 7 AS x FROM t) s"))
+        );
         Assert.Equal("7|5", await database.RowsAsync("SELECT * FROM u"));
     }
 
@@ -153,12 +195,27 @@ public sealed class RefusalTests
     public async Task Shadow_tables_stay_protected_after_a_vacuum(string sql, string table)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        await database.ExecuteAsync(Tables + "; CREATE VIRTUAL TABLE g USING fts4(x); CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE TABLE f_notes(a); INSERT INTO f VALUES ('a')");
+        await database.ExecuteAsync(
+            Tables
+                + "; CREATE VIRTUAL TABLE g USING fts4(x); CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE TABLE f_notes(a); INSERT INTO f VALUES ('a')"
+        );
         await database.ExecuteAsync("VACUUM");
-        Assert.Matches($"(?i)^table {table} may not be (modified|dropped|altered)", (await database.ExecuteAsync(sql)).FirstFailure!.Message);
+        Assert.Matches(
+            $"(?i)^table {table} may not be (modified|dropped|altered)",
+            (await database.ExecuteAsync(sql)).FirstFailure!.Message
+        );
         await database.ReopenAsync();
-        Assert.Matches($"(?i)^table {table} may not be (modified|dropped|altered)", (await database.ExecuteAsync(sql)).FirstFailure!.Message);
-        Assert.Null((await database.ExecuteAsync("INSERT INTO f_notes VALUES (1); INSERT INTO f VALUES ('b'); INSERT INTO g VALUES ('c'); INSERT INTO r VALUES (1, 2, 3); ALTER TABLE f RENAME TO h; DROP TABLE h")).FirstFailure);
+        Assert.Matches(
+            $"(?i)^table {table} may not be (modified|dropped|altered)",
+            (await database.ExecuteAsync(sql)).FirstFailure!.Message
+        );
+        Assert.Null(
+            (
+                await database.ExecuteAsync(
+                    "INSERT INTO f_notes VALUES (1); INSERT INTO f VALUES ('b'); INSERT INTO g VALUES ('c'); INSERT INTO r VALUES (1, 2, 3); ALTER TABLE f RENAME TO h; DROP TABLE h"
+                )
+            ).FirstFailure
+        );
     }
 
     [Theory]
@@ -178,19 +235,31 @@ public sealed class RefusalTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(Tables);
-        await database.ExecuteAsync("CREATE TRIGGER tr AFTER INSERT ON t BEGIN DELETE FROM _graft_row; END; CREATE VIEW w AS SELECT * FROM _graft_row");
+        await database.ExecuteAsync(
+            "CREATE TRIGGER tr AFTER INSERT ON t BEGIN DELETE FROM _graft_row; END; CREATE VIEW w AS SELECT * FROM _graft_row"
+        );
         Assert.Equal(Refusals.Own, (await database.ExecuteAsync("INSERT INTO t VALUES (2)")).FirstFailure?.Message);
         Assert.Equal(Refusals.Own, (await database.ExecuteAsync("SELECT * FROM w")).FirstFailure?.Message);
     }
 
     [Theory]
     [InlineData("PRAGMA user_version=7; PRAGMA user_version; PRAGMA application_id=8; PRAGMA application_id")]
-    [InlineData("PRAGMA table_info(t); PRAGMA table_xinfo(t); PRAGMA index_list(t); PRAGMA foreign_key_list(t); PRAGMA foreign_key_check; PRAGMA page_size")]
+    [InlineData(
+        "PRAGMA table_info(t); PRAGMA table_xinfo(t); PRAGMA index_list(t); PRAGMA foreign_key_list(t); PRAGMA foreign_key_check; PRAGMA page_size"
+    )]
     [InlineData("SELECT name FROM pragma_table_info('t'); SELECT * FROM pragma_index_list('t')")]
-    [InlineData("SELECT name, rootpage FROM sqlite_master WHERE name='t'; DELETE FROM sqlite_stat1; SELECT * FROM json_each('[1]')")]
-    [InlineData("CREATE TABLE graft_x(a); CREATE TABLE agraft_(a); DROP TABLE graft_x; ALTER TABLE t RENAME TO tt; SELECT '_graft_row'")]
-    [InlineData("CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE VIRTUAL TABLE r32 USING rtree_i32(id, a, b); CREATE VIRTUAL TABLE f3 USING fts3(a); CREATE VIRTUAL TABLE aux USING fts4aux(f3); SELECT * FROM aux")]
-    [InlineData("BEGIN; SELECT 1; END; BEGIN EXCLUSIVE; COMMIT TRANSACTION; REINDEX; ANALYZE; ANALYZE t; INSERT INTO f VALUES ('a'); SELECT * FROM f WHERE f MATCH 'a'")]
+    [InlineData(
+        "SELECT name, rootpage FROM sqlite_master WHERE name='t'; DELETE FROM sqlite_stat1; SELECT * FROM json_each('[1]')"
+    )]
+    [InlineData(
+        "CREATE TABLE graft_x(a); CREATE TABLE agraft_(a); DROP TABLE graft_x; ALTER TABLE t RENAME TO tt; SELECT '_graft_row'"
+    )]
+    [InlineData(
+        "CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE VIRTUAL TABLE r32 USING rtree_i32(id, a, b); CREATE VIRTUAL TABLE f3 USING fts3(a); CREATE VIRTUAL TABLE aux USING fts4aux(f3); SELECT * FROM aux"
+    )]
+    [InlineData(
+        "BEGIN; SELECT 1; END; BEGIN EXCLUSIVE; COMMIT TRANSACTION; REINDEX; ANALYZE; ANALYZE t; INSERT INTO f VALUES ('a'); SELECT * FROM f WHERE f MATCH 'a'"
+    )]
     [InlineData("SELECT 'attach', 'vacuum', 'pragma journal_mode' -- ATTACH\n; ; /* SAVEPOINT */")]
     public async Task Statements_that_resemble_forbidden_ones_are_allowed(string sql)
     {
@@ -204,8 +273,19 @@ public sealed class RefusalTests
     public async Task Virtual_tables_work_after_a_reopen()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        await database.ExecuteAsync(Tables + "; CREATE VIRTUAL TABLE g USING fts4(x); CREATE VIRTUAL TABLE r USING rtree(id, a, b)");
-        foreach (string sql in new[] { "DELETE FROM f WHERE rowid=5", "UPDATE g SET x=1", "INSERT INTO r VALUES (1, 2, 3)", "INSERT INTO f(f) VALUES ('rebuild')", "SELECT * FROM f WHERE f MATCH 'a'" })
+        await database.ExecuteAsync(
+            Tables + "; CREATE VIRTUAL TABLE g USING fts4(x); CREATE VIRTUAL TABLE r USING rtree(id, a, b)"
+        );
+        foreach (
+            string sql in new[]
+            {
+                "DELETE FROM f WHERE rowid=5",
+                "UPDATE g SET x=1",
+                "INSERT INTO r VALUES (1, 2, 3)",
+                "INSERT INTO f(f) VALUES ('rebuild')",
+                "SELECT * FROM f WHERE f MATCH 'a'",
+            }
+        )
         {
             await database.ReopenAsync();
             Assert.Null((await database.ExecuteAsync(sql)).FirstFailure);
@@ -217,7 +297,9 @@ public sealed class RefusalTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         string views = string.Concat(Enumerable.Range(0, 1001).Select(static i => $"CREATE VIEW v{i} AS SELECT 1;"));
-        SqlAnswer answer = (await database.ExecuteAsync(TestDatabase.Request(views) with { StepBudget = SqlRequest.StepBudgetMax }))[0];
+        SqlAnswer answer = (
+            await database.ExecuteAsync(TestDatabase.Request(views) with { StepBudget = SqlRequest.StepBudgetMax })
+        )[0];
         Assert.Equal(Refusals.TooManyObjects, answer.Refusal?.Message);
         Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM sqlite_master WHERE type='view'"));
     }
@@ -234,7 +316,11 @@ public sealed class RefusalTests
     [InlineData("PRAGMA query_only=OFF", "PRAGMA query_only isn't allowed here", ResultCode.Authorization)]
     [InlineData("PRAGMA user_version=3", Refusals.ReadOnly, ResultCode.ReadOnly)]
     [InlineData("PRAGMA foreign_keys=OFF", "PRAGMA foreign_keys isn't allowed here", ResultCode.Authorization)]
-    [InlineData("SELECT * FROM pragma_soft_heap_limit", "PRAGMA soft_heap_limit isn't allowed here", ResultCode.Authorization)]
+    [InlineData(
+        "SELECT * FROM pragma_soft_heap_limit",
+        "PRAGMA soft_heap_limit isn't allowed here",
+        ResultCode.Authorization
+    )]
     [InlineData("BEGIN", "a query is one snapshot already", ResultCode.Authorization)]
     [InlineData("COMMIT", "a query is one snapshot already", ResultCode.Authorization)]
     [InlineData("SAVEPOINT s", "a query is one snapshot already", ResultCode.Authorization)]
@@ -252,13 +338,18 @@ public sealed class RefusalTests
     }
 
     [Theory]
-    [InlineData("PRAGMA page_count; PRAGMA freelist_count; PRAGMA page_size; PRAGMA integrity_check; PRAGMA quick_check; PRAGMA compile_options; PRAGMA function_list; PRAGMA module_list")]
-    [InlineData("EXPLAIN SELECT 1; EXPLAIN QUERY PLAN SELECT * FROM t; SELECT random(), datetime('now'); SELECT * FROM f WHERE f MATCH 'x'; SELECT * FROM pragma_page_count")]
+    [InlineData(
+        "PRAGMA page_count; PRAGMA freelist_count; PRAGMA page_size; PRAGMA integrity_check; PRAGMA quick_check; PRAGMA compile_options; PRAGMA function_list; PRAGMA module_list"
+    )]
+    [InlineData(
+        "EXPLAIN SELECT 1; EXPLAIN QUERY PLAN SELECT * FROM t; SELECT random(), datetime('now'); SELECT * FROM f WHERE f MATCH 'x'; SELECT * FROM pragma_page_count"
+    )]
     [InlineData("SELECT rootpage FROM sqlite_master; PRAGMA user_version; PRAGMA table_info(t)")]
-
     // Queries that ORMs send when they connect.
     [InlineData("PRAGMA foreign_keys=ON; PRAGMA foreign_keys(1); PRAGMA main.foreign_keys = 'yes'")]
-    [InlineData("PRAGMA read_uncommitted; PRAGMA foreign_keys; PRAGMA recursive_triggers; PRAGMA synchronous; PRAGMA journal_mode; PRAGMA cache_size; PRAGMA busy_timeout")]
+    [InlineData(
+        "PRAGMA read_uncommitted; PRAGMA foreign_keys; PRAGMA recursive_triggers; PRAGMA synchronous; PRAGMA journal_mode; PRAGMA cache_size; PRAGMA busy_timeout"
+    )]
     public async Task A_query_may_read_node_local_information(string sql)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -283,17 +374,34 @@ public sealed class RefusalTests
     public async Task Automerge_is_rejected_but_an_ordinary_stat_table_is_writable()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        await database.ExecuteAsync("CREATE VIRTUAL TABLE f USING fts4(x); CREATE TABLE other_stat(id INTEGER PRIMARY KEY)");
-        Assert.StartsWith("refused 1: the option automerge", TestDatabase.Text(await database.ExecuteAsync("INSERT INTO f(f) VALUES ('automerge=4')")), StringComparison.Ordinal);
-        Assert.Null((await database.ExecuteAsync("INSERT INTO other_stat VALUES (2); INSERT INTO f VALUES ('one'), ('two'), ('three'); INSERT INTO f(f) VALUES ('merge=1,2')")).FirstFailure);
+        await database.ExecuteAsync(
+            "CREATE VIRTUAL TABLE f USING fts4(x); CREATE TABLE other_stat(id INTEGER PRIMARY KEY)"
+        );
+        Assert.StartsWith(
+            "refused 1: the option automerge",
+            TestDatabase.Text(await database.ExecuteAsync("INSERT INTO f(f) VALUES ('automerge=4')")),
+            StringComparison.Ordinal
+        );
+        Assert.Null(
+            (
+                await database.ExecuteAsync(
+                    "INSERT INTO other_stat VALUES (2); INSERT INTO f VALUES ('one'), ('two'), ('three'); INSERT INTO f(f) VALUES ('merge=1,2')"
+                )
+            ).FirstFailure
+        );
     }
 
     [Fact]
     public async Task ALongTextOfManyStatementsIsNotCopiedForEachOfThemAsync()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        string text = "CREATE TABLE t(a);" + string.Concat(Enumerable.Range(0, 20_000).Select(static i => $"INSERT INTO t VALUES({i});")) + "/* the end */";
-        SqlAnswer answer = (await database.ExecuteAsync(TestDatabase.Request(text) with { AnswerBytesMax = 1 << 20 }))[0];
+        string text =
+            "CREATE TABLE t(a);"
+            + string.Concat(Enumerable.Range(0, 20_000).Select(static i => $"INSERT INTO t VALUES({i});"))
+            + "/* the end */";
+        SqlAnswer answer = (await database.ExecuteAsync(TestDatabase.Request(text) with { AnswerBytesMax = 1 << 20 }))[
+            0
+        ];
         Assert.Null(answer.FirstFailure);
         Assert.Equal(20_001, answer.Results.Count);
         Assert.Equal("20000|199990000", await database.RowsAsync("SELECT count(*), sum(a) FROM t"));
@@ -304,8 +412,15 @@ public sealed class RefusalTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(a PRIMARY KEY); INSERT INTO t VALUES (1)");
-        SqlAnswer answer = (await database.ExecuteAsync(
-            new SqlRequest([.. Enumerable.Range(0, 20_000).Select(static _ => new SqlStatement("INSERT OR ROLLBACK INTO t VALUES (1)"))])))[0];
+        SqlAnswer answer = (
+            await database.ExecuteAsync(
+                new SqlRequest([
+                    .. Enumerable
+                        .Range(0, 20_000)
+                        .Select(static _ => new SqlStatement("INSERT OR ROLLBACK INTO t VALUES (1)")),
+                ])
+            )
+        )[0];
         Assert.Contains("more than 16 statements", answer.Refusal!.Message, StringComparison.Ordinal);
         Assert.Equal("1", await database.RowsAsync("SELECT count(*) FROM t"));
     }
@@ -323,7 +438,9 @@ public sealed class RefusalTests
     {
         await using TestDatabase first = await TestDatabase.OpenAsync();
         await using TestDatabase second = await TestDatabase.OpenAsync();
-        await first.ExecuteAsync("CREATE TABLE u(a); CREATE TABLE t(a, CHECK (total_changes() > 0)); INSERT INTO u VALUES (1); INSERT INTO t VALUES (1)");
+        await first.ExecuteAsync(
+            "CREATE TABLE u(a); CREATE TABLE t(a, CHECK (total_changes() > 0)); INSERT INTO u VALUES (1); INSERT INTO t VALUES (1)"
+        );
         await second.RestoreAsync(await first.ImageAsync(), 1);
         Assert.Equal(await first.DigestAsync(), await second.DigestAsync());
         Assert.Equal(275, (await second.ExecuteAsync("INSERT INTO t(a) VALUES (2)")).FirstFailure!.Code);

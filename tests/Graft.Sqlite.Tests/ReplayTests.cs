@@ -44,7 +44,8 @@ public sealed class ReplayTests
                     await fleet.PlayAsync();
                     await fleet.CompareAsync();
                 },
-                seed);
+                seed
+            );
         }
         finally
         {
@@ -138,13 +139,16 @@ public sealed class ReplayTests
 
         private SqliteDatabase At(string name) => new(_world.Nodes[name].Group(), _machines[name]);
 
-        private SqliteStateMachine Open(string name, SqlRules rules) => new(new SqliteOptions
-        {
-            Directory = Path.Combine(_root, name),
-            Inline = true,
-            Time = _world.World.Time,
-            Rules = rules,
-        });
+        private SqliteStateMachine Open(string name, SqlRules rules) =>
+            new(
+                new SqliteOptions
+                {
+                    Directory = Path.Combine(_root, name),
+                    Inline = true,
+                    Time = _world.World.Time,
+                    Rules = rules,
+                }
+            );
 
         private async Task WriteAsync()
         {
@@ -155,7 +159,8 @@ public sealed class ReplayTests
                 if (_random.Chance(200))
                 {
                     await using SqlTransaction transaction = await database.BeginAsync(
-                        cancellation: CancellationToken.None);
+                        cancellation: CancellationToken.None
+                    );
                     await transaction.ExecuteAsync(_draws.Request(), CancellationToken.None);
                     await WriteOnceAsync(Any);
                     await transaction.ExecuteAsync(_draws.Request(), CancellationToken.None);
@@ -178,7 +183,10 @@ public sealed class ReplayTests
             _written += _random.Chance(800) ? 1 : 0;
             var options = new WriteOptions { Session = _session, Sequence = (ulong)_written + 1 };
             await database.ExecuteAsync(
-                _draws.Request(), _random.Chance(700) ? options : default, CancellationToken.None);
+                _draws.Request(),
+                _random.Chance(700) ? options : default,
+                CancellationToken.None
+            );
         }
 
         private async Task StartAsync(string name, params string[] join)
@@ -212,10 +220,16 @@ public sealed class ReplayTests
             UInt128 digest = await database.DigestAsync();
             string path = Assert.Single(Directory.GetFiles(database.Directory, "state-*.db"));
             using SqliteConnection connection = SqliteConnection.Open(
-                SqliteLibrary.Load(null), path, OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);
+                SqliteLibrary.Load(null),
+                path,
+                OpenFlags.ReadWrite | OpenFlags.NoMutex,
+                vfs: null
+            );
             IEnumerable<string> own = Own.SelectMany(sql => TableShape.Column(connection, sql));
-            return (database.Machine.Durable, string.Create(
-                CultureInfo.InvariantCulture, $"{digest:x32}\n{string.Join('\n', own)}"));
+            return (
+                database.Machine.Durable,
+                string.Create(CultureInfo.InvariantCulture, $"{digest:x32}\n{string.Join('\n', own)}")
+            );
         }
 
         private string CopyOf(string name)

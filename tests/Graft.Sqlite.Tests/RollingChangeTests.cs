@@ -28,7 +28,10 @@ public sealed class RollingChangeTests
                 await fleet.RestartAsync(name, isNew: true);
             }
 
-            await fleet.World.World.UntilAsync(() => fleet.Machines.Values.All(static machine => machine.IsOwnInForce), "all have changed");
+            await fleet.World.World.UntilAsync(
+                () => fleet.Machines.Values.All(static machine => machine.IsOwnInForce),
+                "all have changed"
+            );
             await fleet.PassAsync(TimeSpan.FromSeconds(2));
 
             int written = await fleet.EndWritingAsync(writing);
@@ -39,69 +42,89 @@ public sealed class RollingChangeTests
     }
 
     [Fact]
-    public void Rolling_back_a_partial_upgrade_changes_nothing() => Play(static async fleet =>
-    {
-        Task<int> writing = fleet.WriteUntilToldAsync();
-        await fleet.RestartAsync("b", isNew: true);
-        await fleet.RestartAsync("c", isNew: true);
-        await fleet.World.World.UntilAsync(() => fleet.Machines["b"].Awaited(fleet.Members).Count == 1, "b and c have offered it");
-        Assert.EndsWith("(2 of 3 were)", fleet.Machines["b"].ExplainLibrary(fleet.Members), StringComparison.Ordinal);
-        Assert.Equal(fleet.World.Nodes["a"].Id, Assert.Single(fleet.Machines["c"].Awaited(fleet.Members)));
-
-        await fleet.RestartAsync("b", isNew: false);
-        await fleet.RestartAsync("a", isNew: true);
-        await fleet.PassAsync(TimeSpan.FromSeconds(10));
-        Assert.False(await fleet.IsChangedAsync());
-
-        await fleet.RestartAsync("a", isNew: false);
-        await fleet.RestartAsync("c", isNew: false);
-        await fleet.PassAsync(TimeSpan.FromSeconds(10));
-        int written = await fleet.EndWritingAsync(writing);
-        Assert.False(await fleet.IsChangedAsync());
-        await fleet.ExpectSameAsync(written);
-    });
-
-    [Fact]
-    public void All_nodes_can_downgrade_after_the_change() => Play(static async fleet =>
-    {
-        Task<int> writing = fleet.WriteUntilToldAsync();
-        await GoOverAsync(isNew: true);
-        await GoOverAsync(isNew: false);
-        await fleet.ExpectSameAsync(await fleet.EndWritingAsync(writing));
-
-        async Task GoOverAsync(bool isNew)
+    public void Rolling_back_a_partial_upgrade_changes_nothing() =>
+        Play(static async fleet =>
         {
-            foreach (string name in Names)
-            {
-                await fleet.RestartAsync(name, isNew);
-            }
-
-            await fleet.World.World.UntilAsync(() => fleet.Machines.Values.All(static machine => machine.IsOwnInForce), "all have changed");
-            Assert.Equal(isNew, await fleet.IsChangedAsync());
-        }
-    });
-
-    [Fact]
-    public void A_node_that_missed_the_change_catches_up_from_a_snapshot() => Play(
-        static async fleet =>
-        {
-            foreach (string name in Names)
-            {
-                await fleet.RestartAsync(name, isNew: true);
-            }
-
-            // Stop the last node as soon as it has offered the new engine, so that the change happens without it.
-            await fleet.World.StopAsync("c");
-            await fleet.World.World.UntilAsync(() => fleet.Machines["a"].IsOwnInForce || fleet.Machines["a"].Awaited(fleet.Members).Count > 0, "it's decided");
             Task<int> writing = fleet.WriteUntilToldAsync();
-            await fleet.PassAsync(TimeSpan.FromSeconds(5));
-            await fleet.World.Nodes["a"].Group().TakeSnapshotAsync();
-            await fleet.World.Nodes["b"].Group().TakeSnapshotAsync();
-            await fleet.StartAsync("c");
-            await fleet.World.World.UntilAsync(() => fleet.Machines.Values.All(static machine => machine.IsOwnInForce), "all have changed");
+            await fleet.RestartAsync("b", isNew: true);
+            await fleet.RestartAsync("c", isNew: true);
+            await fleet.World.World.UntilAsync(
+                () => fleet.Machines["b"].Awaited(fleet.Members).Count == 1,
+                "b and c have offered it"
+            );
+            Assert.EndsWith(
+                "(2 of 3 were)",
+                fleet.Machines["b"].ExplainLibrary(fleet.Members),
+                StringComparison.Ordinal
+            );
+            Assert.Equal(fleet.World.Nodes["a"].Id, Assert.Single(fleet.Machines["c"].Awaited(fleet.Members)));
+
+            await fleet.RestartAsync("b", isNew: false);
+            await fleet.RestartAsync("a", isNew: true);
+            await fleet.PassAsync(TimeSpan.FromSeconds(10));
+            Assert.False(await fleet.IsChangedAsync());
+
+            await fleet.RestartAsync("a", isNew: false);
+            await fleet.RestartAsync("c", isNew: false);
+            await fleet.PassAsync(TimeSpan.FromSeconds(10));
+            int written = await fleet.EndWritingAsync(writing);
+            Assert.False(await fleet.IsChangedAsync());
+            await fleet.ExpectSameAsync(written);
+        });
+
+    [Fact]
+    public void All_nodes_can_downgrade_after_the_change() =>
+        Play(static async fleet =>
+        {
+            Task<int> writing = fleet.WriteUntilToldAsync();
+            await GoOverAsync(isNew: true);
+            await GoOverAsync(isNew: false);
             await fleet.ExpectSameAsync(await fleet.EndWritingAsync(writing));
-        },
-        trailing: 5);
+
+            async Task GoOverAsync(bool isNew)
+            {
+                foreach (string name in Names)
+                {
+                    await fleet.RestartAsync(name, isNew);
+                }
+
+                await fleet.World.World.UntilAsync(
+                    () => fleet.Machines.Values.All(static machine => machine.IsOwnInForce),
+                    "all have changed"
+                );
+                Assert.Equal(isNew, await fleet.IsChangedAsync());
+            }
+        });
+
+    [Fact]
+    public void A_node_that_missed_the_change_catches_up_from_a_snapshot() =>
+        Play(
+            static async fleet =>
+            {
+                foreach (string name in Names)
+                {
+                    await fleet.RestartAsync(name, isNew: true);
+                }
+
+                // Stop the last node as soon as it has offered the new engine, so that the change happens without it.
+                await fleet.World.StopAsync("c");
+                await fleet.World.World.UntilAsync(
+                    () => fleet.Machines["a"].IsOwnInForce || fleet.Machines["a"].Awaited(fleet.Members).Count > 0,
+                    "it's decided"
+                );
+                Task<int> writing = fleet.WriteUntilToldAsync();
+                await fleet.PassAsync(TimeSpan.FromSeconds(5));
+                await fleet.World.Nodes["a"].Group().TakeSnapshotAsync();
+                await fleet.World.Nodes["b"].Group().TakeSnapshotAsync();
+                await fleet.StartAsync("c");
+                await fleet.World.World.UntilAsync(
+                    () => fleet.Machines.Values.All(static machine => machine.IsOwnInForce),
+                    "all have changed"
+                );
+                await fleet.ExpectSameAsync(await fleet.EndWritingAsync(writing));
+            },
+            trailing: 5
+        );
 
     private static void Play(Func<Fleet, Task> story, ulong trailing = 10_000, bool isOfRules = false)
     {
@@ -132,21 +155,25 @@ public sealed class RollingChangeTests
         private readonly string _root;
         private readonly bool _isOfRules;
         private readonly Dictionary<string, bool> _isNew = new(StringComparer.Ordinal);
-        private readonly Dictionary<string, (CancellationTokenSource End, Task Running)> _agreeing = new(StringComparer.Ordinal);
+        private readonly Dictionary<string, (CancellationTokenSource End, Task Running)> _agreeing = new(
+            StringComparer.Ordinal
+        );
         private bool _isToldToEnd;
 
         internal Fleet(NodeWorld world, string root, bool isOfRules)
         {
             (World, _root, _isOfRules) = (world, root, isOfRules);
-            world.Around = (name, _) => Machines[name] = new SqliteStateMachine(
-                new SqliteOptions
-                {
-                    Directory = Path.Combine(_root, name),
-                    Inline = true,
-                    Time = world.World.Time,
-                    ForeignKeys = _isOfRules || !_isNew.GetValueOrDefault(name),
-                    Rules = _isOfRules && !_isNew.GetValueOrDefault(name) ? SqlRules.First : SqlRules.Newest,
-                });
+            world.Around = (name, _) =>
+                Machines[name] = new SqliteStateMachine(
+                    new SqliteOptions
+                    {
+                        Directory = Path.Combine(_root, name),
+                        Inline = true,
+                        Time = world.World.Time,
+                        ForeignKeys = _isOfRules || !_isNew.GetValueOrDefault(name),
+                        Rules = _isOfRules && !_isNew.GetValueOrDefault(name) ? SqlRules.First : SqlRules.Newest,
+                    }
+                );
         }
 
         internal NodeWorld World { get; }
@@ -164,8 +191,10 @@ public sealed class RollingChangeTests
                 await StartAsync(name);
             }
 
-            await WriteAsync("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE child(p REFERENCES p); CREATE TABLE t(id INTEGER PRIMARY KEY, r DEFAULT (random()), at DEFAULT CURRENT_TIMESTAMP);"
-                + "CREATE VIRTUAL TABLE gifts USING rtree(id, x0, x1); CREATE TABLE gifts_content(note)");
+            await WriteAsync(
+                "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE child(p REFERENCES p); CREATE TABLE t(id INTEGER PRIMARY KEY, r DEFAULT (random()), at DEFAULT CURRENT_TIMESTAMP);"
+                    + "CREATE VIRTUAL TABLE gifts USING rtree(id, x0, x1); CREATE TABLE gifts_content(note)"
+            );
         }
 
         internal async Task EndAsync()
@@ -200,7 +229,9 @@ public sealed class RollingChangeTests
         /// </summary>
         internal async Task<bool> IsChangedAsync()
         {
-            SqlAnswer answer = await WriteAsync(_isOfRules ? "INSERT INTO gifts_content VALUES (1)" : "INSERT INTO child VALUES (1)");
+            SqlAnswer answer = await WriteAsync(
+                _isOfRules ? "INSERT INTO gifts_content VALUES (1)" : "INSERT INTO child VALUES (1)"
+            );
             return answer.FirstFailure is null;
         }
 
@@ -211,7 +242,10 @@ public sealed class RollingChangeTests
             int written = 0;
             while (!_isToldToEnd)
             {
-                SqlAnswer answer = await WriteAsync("INSERT INTO t DEFAULT VALUES", new WriteOptions { Session = session, Sequence = (ulong)written + 1 });
+                SqlAnswer answer = await WriteAsync(
+                    "INSERT INTO t DEFAULT VALUES",
+                    new WriteOptions { Session = session, Sequence = (ulong)written + 1 }
+                );
                 Assert.Null(answer.FirstFailure);
                 written++;
                 await PassAsync(TimeSpan.FromMilliseconds(50));
@@ -232,7 +266,16 @@ public sealed class RollingChangeTests
             foreach (string name in World.Nodes.Keys)
             {
                 Assert.Null(At(name).Group.Halted);
-                SqlRead read = await At(name).QueryAsync(new SqlQuery([new SqlStatement("SELECT * FROM t"), new SqlStatement("SELECT count(*) FROM child"), new SqlStatement("SELECT count(*) FROM gifts_content"), new SqlStatement("PRAGMA integrity_check")]), cancellation: CancellationToken.None);
+                SqlRead read = await At(name)
+                    .QueryAsync(
+                        new SqlQuery([
+                            new SqlStatement("SELECT * FROM t"),
+                            new SqlStatement("SELECT count(*) FROM child"),
+                            new SqlStatement("SELECT count(*) FROM gifts_content"),
+                            new SqlStatement("PRAGMA integrity_check"),
+                        ]),
+                        cancellation: CancellationToken.None
+                    );
                 Assert.Equal(written, Assert.IsType<SqlRows>(read.Answer.Results[0]).Count);
                 all.Add(TestDatabase.Text(read.Answer));
             }

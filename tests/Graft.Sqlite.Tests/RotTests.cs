@@ -46,7 +46,13 @@ public sealed class RotTests
         (TestDatabase database, SimulatedDisk disk) = await RottenAsync();
         await using TestDatabase own = database;
 
-        Assert.Contains("malformed", (await Assert.ThrowsAsync<SqliteException>(() => database.RowsAsync("SELECT sum(length(a)) FROM t"))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "malformed",
+            (
+                await Assert.ThrowsAsync<SqliteException>(() => database.RowsAsync("SELECT sum(length(a)) FROM t"))
+            ).Message,
+            StringComparison.Ordinal
+        );
 
         await ExpectGivenUpAsync(async () => await database.ExecuteAsync("INSERT INTO u VALUES (1)"));
         await ExpectNewStartAsync(database, disk);
@@ -130,7 +136,8 @@ public sealed class RotTests
         string path = ":memory:";
         var check = new CorruptionCheck(
             () => SqliteConnection.Open(SqliteLibrary.Load(null), path, OpenFlags.ReadOnly | OpenFlags.NoMutex, null),
-            new VirtualTime());
+            new VirtualTime()
+        );
         Assert.Null(check.Check());
 
         path = typeof(RotTests).Assembly.Location;
@@ -145,7 +152,9 @@ public sealed class RotTests
     {
         var disk = new SimulatedDisk(new SeededRandom(1));
         TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
-        await database.ExecuteAsync("CREATE TABLE u(a); CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 400) INSERT INTO t SELECT hex(randomblob(500)) FROM n");
+        await database.ExecuteAsync(
+            "CREATE TABLE u(a); CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 400) INSERT INTO t SELECT hex(randomblob(500)) FROM n"
+        );
         await database.Machine.CheckpointAsync();
 
         // This write resets the WAL, which until now still holds every page.
@@ -156,7 +165,8 @@ public sealed class RotTests
         return (database, disk);
     }
 
-    private static string Name(SimulatedDisk disk) => Assert.Single(disk.VisibleFiles, static name => name.EndsWith(".db", StringComparison.Ordinal));
+    private static string Name(SimulatedDisk disk) =>
+        Assert.Single(disk.VisibleFiles, static name => name.EndsWith(".db", StringComparison.Ordinal));
 
     private static async Task ExpectGivenUpAsync(Func<Task> use)
     {

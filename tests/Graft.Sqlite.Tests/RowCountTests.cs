@@ -7,7 +7,7 @@ public sealed class RowCountTests
 {
     private const string People =
         "CREATE TABLE people(id INTEGER PRIMARY KEY, name UNIQUE, version INT);"
-            + "INSERT INTO people VALUES (1, 'ada', 1), (2, 'grace', 1)";
+        + "INSERT INTO people VALUES (1, 'ada', 1), (2, 'grace', 1)";
 
     private const string Update = "UPDATE people SET name=name || '!', version=2 WHERE id=? AND version=?";
 
@@ -33,7 +33,8 @@ public sealed class RowCountTests
             Expecting(1, Update, 1, 1),
             Expecting(0, Update, 1, 1),
             Expecting(2, "SELECT id FROM people"),
-            new SqlStatement("DELETE FROM people WHERE id=9"));
+            new SqlStatement("DELETE FROM people WHERE id=9")
+        );
 
         Assert.Null(answer.FirstFailure);
         Assert.Equal("'ada!'\n'grace'", await database.RowsAsync("SELECT name FROM people ORDER BY id"));
@@ -50,12 +51,14 @@ public sealed class RowCountTests
     public async Task The_count_is_the_returned_rows_or_else_the_changed_rows(string sql, long rows)
     {
         await using TestDatabase database = await OpenAsync();
-        await database.ExecuteAsync("""
+        await database.ExecuteAsync(
+            """
             CREATE VIEW shown AS SELECT id, version FROM people;
             CREATE TRIGGER r INSTEAD OF UPDATE ON shown BEGIN
                 UPDATE people SET version=new.version WHERE id=new.id;
             END
-            """);
+            """
+        );
 
         SqlAnswer other = await ExecuteAsync(database, Expecting(rows + 1, sql));
         SqlAnswer same = await ExecuteAsync(database, Expecting(rows, sql));
@@ -70,7 +73,10 @@ public sealed class RowCountTests
         await using TestDatabase database = await OpenAsync();
 
         SqlAnswer answer = await ExecuteAsync(
-            database, Expecting(1, Update, 1, 1), new SqlStatement("INSERT INTO people VALUES (3, 'grace', 1)"));
+            database,
+            Expecting(1, Update, 1, 1),
+            new SqlStatement("INSERT INTO people VALUES (3, 'grace', 1)")
+        );
 
         Assert.Equal(2067, answer.FirstFailure?.Code);
         Assert.Null(answer.FirstFailure?.RowCountMismatch);
@@ -98,7 +104,10 @@ public sealed class RowCountTests
 
         SqlAnswer answer = Call(open, Expecting(1, Update, 3, 1), Expecting(1, Update, 2, 7));
         SqlAnswer next = Call(
-            open, Expecting(1, Update, 2, 1), Expecting(1, "INSERT INTO people(name) VALUES ('joan')"));
+            open,
+            Expecting(1, Update, 2, 1),
+            Expecting(1, "INSERT INTO people(name) VALUES ('joan')")
+        );
 
         Assert.Null(answer.Refusal);
         Assert.Equal(new SqlRowCountMismatch(1, 0), answer.FirstFailure?.RowCountMismatch);
@@ -106,7 +115,8 @@ public sealed class RowCountTests
         Assert.Equal("", await open.CommitAsync());
         Assert.Equal(
             "1|'ada'\n2|'grace!'\n3|'mary'\n4|'joan'",
-            await database.RowsAsync("SELECT id, name FROM people ORDER BY id"));
+            await database.RowsAsync("SELECT id, name FROM people ORDER BY id")
+        );
     }
 
     /// <summary>
@@ -130,8 +140,12 @@ public sealed class RowCountTests
     [Fact]
     public async Task Rule_set_1_rejects_an_expected_count_as_a_malformed_command()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Rules = SqlRules.First });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
 
         SqlAnswer answer = await ExecuteAsync(database, Expecting(0, "CREATE TABLE t(a)"));
 
@@ -154,7 +168,10 @@ public sealed class RowCountTests
     }
 
     private static SqlStatement Expecting(long rows, string sql, params long[] values) =>
-        TestDatabase.Statement(sql, [.. values.Select(SqlValue.FromInteger)]) with { ExpectedRowCount = rows };
+        TestDatabase.Statement(sql, [.. values.Select(SqlValue.FromInteger)]) with
+        {
+            ExpectedRowCount = rows,
+        };
 
     private static async Task<SqlAnswer> ExecuteAsync(TestDatabase database, params SqlStatement[] statements) =>
         (await database.ExecuteAsync(new SqlRequest(statements)))[0];

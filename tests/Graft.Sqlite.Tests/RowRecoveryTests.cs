@@ -12,8 +12,7 @@ public sealed class RowRecoveryTests
     [Fact]
     public void Deleted_rows_are_restored_alongside_later_rows()
     {
-        Recovery undone = Recovery.Of(
-            Orders, "DELETE FROM orders;", "INSERT INTO orders VALUES (9, 'dan', 4);");
+        Recovery undone = Recovery.Of(Orders, "DELETE FROM orders;", "INSERT INTO orders VALUES (9, 'dan', 4);");
 
         Assert.Equal("1|ada|1.5 2|bob| 3|cy|3.0 9|dan|4.0", undone.Read("orders"));
         Assert.Equal((3, 0, 0), undone.Counts("orders"));
@@ -23,7 +22,10 @@ public sealed class RowRecoveryTests
     public void Updated_rows_are_reverted_unless_they_were_updated_again()
     {
         Recovery undone = Recovery.Of(
-            Orders, "UPDATE orders SET buyer = upper(buyer), total = 0;", "UPDATE orders SET total = 7 WHERE id = 2;");
+            Orders,
+            "UPDATE orders SET buyer = upper(buyer), total = 0;",
+            "UPDATE orders SET total = 7 WHERE id = 2;"
+        );
 
         Assert.Equal("1|ada|1.5 2|BOB|7.0 3|cy|3.0", undone.Read("orders"));
         Assert.Equal((0, 2, 1), undone.Counts("orders"));
@@ -34,12 +36,18 @@ public sealed class RowRecoveryTests
     public void A_row_is_left_alone_if_a_later_one_has_its_key_or_another_unique_value()
     {
         Recovery undone = Recovery.Of(
-            Orders, "DELETE FROM orders;", "INSERT INTO orders VALUES (1, 'eve', 5), (8, 'CY', 6);");
+            Orders,
+            "DELETE FROM orders;",
+            "INSERT INTO orders VALUES (1, 'eve', 5), (8, 'CY', 6);"
+        );
 
         Assert.Equal("1|eve|5.0 2|bob| 8|CY|6.0", undone.Read("orders"));
         Assert.Equal((1, 0, 2), undone.Counts("orders"));
         Assert.Contains(
-            "UNIQUE constraint failed: orders.buyer", undone.Table("orders").Reasons[1], StringComparison.Ordinal);
+            "UNIQUE constraint failed: orders.buyer",
+            undone.Table("orders").Reasons[1],
+            StringComparison.Ordinal
+        );
     }
 
     private const string Shop =
@@ -54,7 +62,10 @@ public sealed class RowRecoveryTests
     public void Rows_that_reference_a_row_whose_key_is_taken_are_skipped_too()
     {
         Recovery undone = Recovery.Of(
-            Shop, "DELETE FROM orders;", "INSERT INTO orders(buyer) VALUES ('eve'), ('dan');");
+            Shop,
+            "DELETE FROM orders;",
+            "INSERT INTO orders(buyer) VALUES ('eve'), ('dan');"
+        );
 
         Assert.Equal("1|eve| 2|dan| 3|cy|", undone.Read("orders"));
         Assert.Equal("3|3|c", undone.Read("lines"));
@@ -67,7 +78,11 @@ public sealed class RowRecoveryTests
     public void Rows_can_be_restored_under_new_ids_along_with_their_references()
     {
         Recovery undone = Recovery.Of(
-            Shop, "DELETE FROM orders;", "INSERT INTO orders(buyer) VALUES ('eve'), ('dan');", renumbers: true);
+            Shop,
+            "DELETE FROM orders;",
+            "INSERT INTO orders(buyer) VALUES ('eve'), ('dan');",
+            renumbers: true
+        );
 
         Assert.Equal("1|eve| 2|dan| 3|cy| 200|ada|201 201|bob|", undone.Read("orders"));
         Assert.Equal("1|200|a 2|201|b 3|3|c", undone.Read("lines"));
@@ -82,7 +97,8 @@ public sealed class RowRecoveryTests
             "DELETE FROM orders;",
             "INSERT INTO orders VALUES (1, 'eve', NULL), (201, 'bob', NULL), (200, 'ada', 201), (2, 'dan', NULL),"
                 + "(3, 'cy', NULL); INSERT INTO lines VALUES (1, 200, 'a'), (2, 201, 'b'), (3, 3, 'c');",
-            renumbers: true);
+            renumbers: true
+        );
 
         Assert.Equal("1|eve| 2|dan| 3|cy| 200|ada|201 201|bob|", undone.Read("orders"));
         Assert.Equal("1|200|a 2|201|b 3|3|c", undone.Read("lines"));
@@ -95,7 +111,11 @@ public sealed class RowRecoveryTests
     public void A_row_that_was_restored_and_then_changed_is_not_duplicated()
     {
         Recovery undone = Recovery.Of(
-            Orders, "DELETE FROM orders WHERE id = 2;", "INSERT INTO orders VALUES (2, 'bob', 8);", renumbers: true);
+            Orders,
+            "DELETE FROM orders WHERE id = 2;",
+            "INSERT INTO orders VALUES (2, 'bob', 8);",
+            renumbers: true
+        );
 
         Assert.Equal("1|ada|1.5 2|bob|8.0 3|cy|3.0", undone.Read("orders"));
     }
@@ -107,7 +127,8 @@ public sealed class RowRecoveryTests
             "CREATE TABLE log(text); INSERT INTO log VALUES ('a'), ('b'), ('b');",
             "DELETE FROM log;",
             "INSERT INTO log VALUES ('c'), ('d');",
-            renumbers: true);
+            renumbers: true
+        );
 
         Assert.Equal("a b b c d", undone.Read("log"));
     }
@@ -118,7 +139,8 @@ public sealed class RowRecoveryTests
         Recovery undone = Recovery.Of(
             "CREATE TABLE t(id INTEGER PRIMARY KEY ON CONFLICT REPLACE, a); INSERT INTO t VALUES (1, 'old');",
             "DELETE FROM t;",
-            "INSERT INTO t VALUES (1, 'new');");
+            "INSERT INTO t VALUES (1, 'new');"
+        );
 
         Assert.Equal("1|new", undone.Read("t"));
     }
@@ -128,10 +150,11 @@ public sealed class RowRecoveryTests
     {
         Recovery undone = Recovery.Of(
             "CREATE TABLE lines(id INTEGER PRIMARY KEY, parent REFERENCES heads ON DELETE CASCADE);"
-            + "CREATE TABLE heads(id INTEGER PRIMARY KEY, above REFERENCES heads ON DELETE CASCADE);"
-            + "INSERT INTO heads VALUES (3, NULL), (2, 3), (1, 2), (7, NULL); INSERT INTO lines VALUES (1, 1), (2, 7);",
+                + "CREATE TABLE heads(id INTEGER PRIMARY KEY, above REFERENCES heads ON DELETE CASCADE);"
+                + "INSERT INTO heads VALUES (3, NULL), (2, 3), (1, 2), (7, NULL); INSERT INTO lines VALUES (1, 1), (2, 7);",
             "DELETE FROM heads WHERE id IN (3, 7);",
-            "");
+            ""
+        );
 
         Assert.Equal("1|2 2|3 3| 7|", undone.Read("heads"));
         Assert.Equal("1|1 2|7", undone.Read("lines"));
@@ -142,11 +165,12 @@ public sealed class RowRecoveryTests
     {
         Recovery undone = Recovery.Of(
             "CREATE TABLE goods(id INTEGER PRIMARY KEY, stock INTEGER); CREATE TABLE sold(good REFERENCES goods);"
-            + "CREATE TRIGGER s AFTER INSERT ON sold BEGIN UPDATE goods SET stock = stock - 1 WHERE id = new.good; END;"
-            + "CREATE TRIGGER r AFTER DELETE ON sold BEGIN UPDATE goods SET stock = stock + 1 WHERE id = old.good; END;"
-            + "INSERT INTO goods VALUES (1, 10); INSERT INTO sold VALUES (1), (1);",
+                + "CREATE TRIGGER s AFTER INSERT ON sold BEGIN UPDATE goods SET stock = stock - 1 WHERE id = new.good; END;"
+                + "CREATE TRIGGER r AFTER DELETE ON sold BEGIN UPDATE goods SET stock = stock + 1 WHERE id = old.good; END;"
+                + "INSERT INTO goods VALUES (1, 10); INSERT INTO sold VALUES (1), (1);",
             "DELETE FROM sold;",
-            "");
+            ""
+        );
 
         Assert.Equal("1|8", undone.Read("goods"));
         Assert.Equal("1 1", undone.Read("sold"));
@@ -159,7 +183,11 @@ public sealed class RowRecoveryTests
     public void A_trigger_on_another_table_does_not_cause_later_rows_to_be_overwritten()
     {
         Recovery undone = Recovery.Of(
-            Orders + Unrelated, "DELETE FROM orders;", "INSERT INTO orders(buyer) VALUES ('eve');", renumbers: true);
+            Orders + Unrelated,
+            "DELETE FROM orders;",
+            "INSERT INTO orders(buyer) VALUES ('eve');",
+            renumbers: true
+        );
 
         Assert.Equal("1|eve| 2|bob| 3|cy|3.0 200|ada|1.5", undone.Read("orders"));
     }
@@ -173,11 +201,13 @@ public sealed class RowRecoveryTests
     public void Triggers_of_a_restored_row_change_no_other_row(string body)
     {
         Recovery undone = Recovery.Of(
-            Orders + "CREATE TABLE newest(id INTEGER PRIMARY KEY, buyer);"
+            Orders
+                + "CREATE TABLE newest(id INTEGER PRIMARY KEY, buyer);"
                 + $"CREATE TRIGGER begin INSERT ON orders BEGIN {body}; END;"
                 + "CREATE TRIGGER second AFTER INSERT ON orders BEGIN SELECT 1; END;",
             "DELETE FROM orders WHERE id = 1;",
-            "INSERT INTO newest VALUES (1, 'later');");
+            "INSERT INTO newest VALUES (1, 'later');"
+        );
 
         Assert.Equal("1|ada|1.5 2|bob| 3|cy|3.0", undone.Read("orders"));
         Assert.Equal("1|later", undone.Read("newest"));
@@ -189,12 +219,13 @@ public sealed class RowRecoveryTests
     {
         Recovery undone = Recovery.Of(
             "CREATE TABLE doc(id INTEGER PRIMARY KEY, title, stamp);"
-            + "CREATE VIRTUAL TABLE \"se arch\" USING fts5(title);"
-            + "INSERT INTO doc VALUES (1, 'raft', 'old');"
-            + "CREATE TRIGGER i AFTER INSERT ON doc BEGIN UPDATE doc SET stamp = 'new' WHERE id = new.id; -- index\n"
-            + "INSERT OR REPLACE INTO [SE arch](rowid, title) VALUES (new.id, new.title); END;",
+                + "CREATE VIRTUAL TABLE \"se arch\" USING fts5(title);"
+                + "INSERT INTO doc VALUES (1, 'raft', 'old');"
+                + "CREATE TRIGGER i AFTER INSERT ON doc BEGIN UPDATE doc SET stamp = 'new' WHERE id = new.id; -- index\n"
+                + "INSERT OR REPLACE INTO [SE arch](rowid, title) VALUES (new.id, new.title); END;",
             "DELETE FROM doc;",
-            "");
+            ""
+        );
 
         Assert.Equal("1|raft|old", undone.Read("doc"));
         Assert.Equal("raft", undone.Read("se arch"));
@@ -210,7 +241,8 @@ public sealed class RowRecoveryTests
         Recovery undone = Recovery.Of(
             Orders,
             "DELETE FROM orders;",
-            $"CREATE TRIGGER t {time} INSERT ON orders WHEN new.id = 2 BEGIN SELECT RAISE({raise}); END;");
+            $"CREATE TRIGGER t {time} INSERT ON orders WHEN new.id = 2 BEGIN SELECT RAISE({raise}); END;"
+        );
 
         Assert.Equal("1|ada|1.5 3|cy|3.0", undone.Read("orders"));
         Assert.StartsWith($"id=2: {reason}", Assert.Single(undone.Table("orders").Reasons), StringComparison.Ordinal);
@@ -223,7 +255,8 @@ public sealed class RowRecoveryTests
             "CREATE TABLE t(id INTEGER PRIMARY KEY, a); INSERT INTO t VALUES (1, 'x');",
             "DELETE FROM t;",
             "DROP TABLE t; CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE ON CONFLICT REPLACE);"
-                + "INSERT INTO t VALUES (5, 'x');");
+                + "INSERT INTO t VALUES (5, 'x');"
+        );
 
         Assert.Equal("5|x", undone.Read("t"));
         Assert.Equal((0, 0, 1), undone.Counts("t"));
@@ -261,8 +294,9 @@ public sealed class RowRecoveryTests
     [InlineData("CREATE TRIGGER t AFTER UPDATE ON p BEGIN DELETE FROM z; END;")]
     public void The_script_fails_if_a_concurrent_write_would_be_changed_indirectly(string meanwhile)
     {
-        SqliteException failed = Assert.Throws<SqliteException>(
-            () => Recovery.Of(Codes, Upper, "", meanwhile: meanwhile));
+        SqliteException failed = Assert.Throws<SqliteException>(() =>
+            Recovery.Of(Codes, Upper, "", meanwhile: meanwhile)
+        );
 
         Assert.Contains(RecoveryScript.Outdated, failed.Message, StringComparison.Ordinal);
     }
@@ -279,7 +313,8 @@ public sealed class RowRecoveryTests
                 + "INSERT INTO a VALUES (1), (2);"
                 + "INSERT INTO b VALUES (1, 1, 2), (2, 1, 1), (3, 2, NULL), (4, 1, 3), (5, 1, 6), (6, 1, NULL);",
             "DELETE FROM b;",
-            later);
+            later
+        );
 
         Assert.StartsWith(expected, undone.Read("b"), StringComparison.Ordinal);
         Assert.Equal((6 - left, 0, left), undone.Counts("b"));
@@ -298,7 +333,8 @@ public sealed class RowRecoveryTests
                 + "INSERT INTO parcel VALUES (1, 1);",
             "DELETE FROM o;",
             "INSERT INTO o VALUES (1, 'later'); INSERT INTO line VALUES (1, 1, 'jam');",
-            renumbers: true);
+            renumbers: true
+        );
 
         Assert.Equal("1|later 200|ann", undone.Read("o"));
         Assert.Equal("200|1", undone.Read("parcel"));
@@ -315,7 +351,8 @@ public sealed class RowRecoveryTests
                 + "INSERT INTO photo VALUES (1, 'ann'), (2, 'bob');",
             "DELETE FROM u;",
             "INSERT INTO u VALUES (1, 'cy'), (2, 'di'); INSERT INTO profile VALUES (2, 'd');",
-            renumbers: true);
+            renumbers: true
+        );
 
         Assert.Equal("1|cy 2|di 200|ann 201|bob", undone.Read("u"));
         Assert.Equal("200|ann 201|bob", undone.Read("photo"));
@@ -328,7 +365,8 @@ public sealed class RowRecoveryTests
             "CREATE TABLE t(id INTEGER PRIMARY KEY, a);"
                 + "WITH n(i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 30) INSERT INTO t SELECT i, 0 FROM n;",
             "UPDATE t SET a = 1;",
-            "UPDATE t SET a = 2;");
+            "UPDATE t SET a = 2;"
+        );
 
         Assert.Equal(30, undone.Table("t").Reasons.Count);
     }
@@ -336,7 +374,8 @@ public sealed class RowRecoveryTests
     [Fact]
     public void Values_are_restored_byte_for_byte()
     {
-        const string Odd = "CREATE TABLE \"a \"\"b\"(\"k ü\" TEXT PRIMARY KEY, v) WITHOUT ROWID;"
+        const string Odd =
+            "CREATE TABLE \"a \"\"b\"(\"k ü\" TEXT PRIMARY KEY, v) WITHOUT ROWID;"
             + "INSERT INTO \"a \"\"b\" VALUES ('it''s', x'00ff'), ('é;', 9007199254740993),"
             + "('', CAST(x'6100ff' AS TEXT));";
 
@@ -344,14 +383,18 @@ public sealed class RowRecoveryTests
 
         Assert.Equal(
             "''|CAST(X'6100FF' AS TEXT) 'it''s'|X'00FF' 'é;'|9007199254740993",
-            undone.Read("a \"b", isQuoted: true));
+            undone.Read("a \"b", isQuoted: true)
+        );
     }
 
     [Fact]
     public void A_dropped_table_and_added_rows_are_named()
     {
         Recovery undone = Recovery.Of(
-            Orders + "CREATE TABLE gone(a);", "DROP TABLE gone; INSERT INTO orders(buyer) VALUES ('eve');", "");
+            Orders + "CREATE TABLE gone(a);",
+            "DROP TABLE gone; INSERT INTO orders(buyer) VALUES ('eve');",
+            ""
+        );
 
         Assert.Equal("the write has dropped the table", undone.Table("gone").Omission);
         Assert.Equal(1, undone.Table("orders").Added);
@@ -363,12 +406,20 @@ public sealed class RowRecoveryTests
     /// writes.
     /// </summary>
     private sealed record Recovery(
-        string Sql, IReadOnlyList<RecoveredTable> Tables, IReadOnlyDictionary<string, string[]> Rows)
+        string Sql,
+        IReadOnlyList<RecoveredTable> Tables,
+        IReadOnlyDictionary<string, string[]> Rows
+    )
     {
         private static readonly string[] Names = ["before", "after", "now", "live"];
 
         internal static Recovery Of(
-            string schema, string write, string later, bool renumbers = false, string meanwhile = "")
+            string schema,
+            string write,
+            string later,
+            bool renumbers = false,
+            string meanwhile = ""
+        )
         {
             string root = Directory.CreateTempSubdirectory("graft-rows-").FullName;
             try
@@ -380,12 +431,22 @@ public sealed class RowRecoveryTests
                 DatabaseFile.Make(files[2], Keys + schema + write + later);
                 File.Copy(files[2], files[3]);
                 using var sql = new MemoryStream();
-                IReadOnlyList<RecoveredTable> tables =
-                    RowRecovery.Write(files[0], files[1], files[2], enforcesKeys: true, sql, renumbers);
+                IReadOnlyList<RecoveredTable> tables = RowRecovery.Write(
+                    files[0],
+                    files[1],
+                    files[2],
+                    enforcesKeys: true,
+                    sql,
+                    renumbers
+                );
 
                 // Run the script in one transaction, as a node does.
                 using SqliteConnection live = SqliteConnection.Open(
-                    SqliteLibrary.Load(null), files[3], OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);
+                    SqliteLibrary.Load(null),
+                    files[3],
+                    OpenFlags.ReadWrite | OpenFlags.NoMutex,
+                    vfs: null
+                );
                 live.Execute($"{Keys} {meanwhile} BEGIN");
                 string triggers = TriggersOf(live);
                 live.Execute(sql.ToArray());
@@ -406,9 +467,11 @@ public sealed class RowRecoveryTests
         internal (long Inserted, long Updated, long Left) Counts(string table) =>
             (Table(table).Inserted, Table(table).Updated, Table(table).Left);
 
-        private static string TriggersOf(SqliteConnection live) => string.Join(
-            ';',
-            TableShape.Column(live, "SELECT sql FROM sqlite_master WHERE type='trigger' ORDER BY tbl_name, rowid"));
+        private static string TriggersOf(SqliteConnection live) =>
+            string.Join(
+                ';',
+                TableShape.Column(live, "SELECT sql FROM sqlite_master WHERE type='trigger' ORDER BY tbl_name, rowid")
+            );
 
         private static Dictionary<string, string[]> ReadAll(SqliteConnection live)
         {
@@ -421,9 +484,18 @@ public sealed class RowRecoveryTests
                     var found = new List<string>();
                     while (read.StepOrThrow())
                     {
-                        found.Add(string.Join('|', Enumerable.Range(0, read.ColumnCount).Select(column => isQuoted
-                            ? RawText.Readable(SqlLiteral.Of(read, column))
-                            : NameText.Of(read.Bytes(column)))));
+                        found.Add(
+                            string.Join(
+                                '|',
+                                Enumerable
+                                    .Range(0, read.ColumnCount)
+                                    .Select(column =>
+                                        isQuoted
+                                            ? RawText.Readable(SqlLiteral.Of(read, column))
+                                            : NameText.Of(read.Bytes(column))
+                                    )
+                            )
+                        );
                     }
 
                     rows[$"{table}{isQuoted}"] = [.. found];

@@ -29,17 +29,32 @@ public sealed class RuleSetTests
     {
         string root = TestDatabase.NewRoot();
         await ZipFile.ExtractToDirectoryAsync(
-            Path.Combine(SourceTree.Root, "tests", "Graft.Sqlite.Tests", "first-release.zip"), Path.Combine(root, "g1"), TestContext.Current.CancellationToken);
+            Path.Combine(SourceTree.Root, "tests", "Graft.Sqlite.Tests", "first-release.zip"),
+            Path.Combine(root, "g1"),
+            TestContext.Current.CancellationToken
+        );
         await using TestDatabase database = await TestDatabase.OpenAsync(root: root);
-        Assert.SkipUnless(database.Machine.LibraryVersion == "3.53.4", "The files were computed with another SQLite, of which a node would have kept a copy.");
+        Assert.SkipUnless(
+            database.Machine.LibraryVersion == "3.53.4",
+            "The files were computed with another SQLite, of which a node would have kept a copy."
+        );
         const string Rows = "SELECT id, name, drawn, since FROM people";
-        const string Written = "1|'Ada'|-1942309380622523229|'2026-12-21 11:42:46'\n2|'Grace'|6648449737608810040|'2026-12-21 11:42:46'";
+        const string Written =
+            "1|'Ada'|-1942309380622523229|'2026-12-21 11:42:46'\n2|'Grace'|6648449737608810040|'2026-12-21 11:42:46'";
         Assert.Equal(Written, await database.RowsAsync(Rows));
-        Assert.Contains("may not be modified", Failure(await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('free')")), StringComparison.Ordinal);
+        Assert.Contains(
+            "may not be modified",
+            Failure(await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('free')")),
+            StringComparison.Ordinal
+        );
 
         Assert.Null((await ChangeAsync(database, SqlRules.Newest)).Refusal);
 
-        Assert.EndsWith("state-0000000000000001.db", Assert.Single(Directory.GetFiles(database.Directory, "state-*.db")), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "state-0000000000000001.db",
+            Assert.Single(Directory.GetFiles(database.Directory, "state-*.db")),
+            StringComparison.Ordinal
+        );
         Assert.Null((await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('free')")).FirstFailure);
         await database.ReopenAsync();
         Assert.Null((await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('again')")).FirstFailure);
@@ -55,11 +70,13 @@ public sealed class RuleSetTests
         await ZipFile.ExtractToDirectoryAsync(
             Path.Combine(SourceTree.Root, "tests", "Graft.Sqlite.Tests", "second-release.zip"),
             Path.Combine(root, "g1"),
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         await using TestDatabase database = await TestDatabase.OpenAsync(root: root);
         Assert.SkipUnless(
             database.Machine.LibraryVersion == "3.53.4",
-            "The files were computed with another SQLite, of which a node would have kept a copy.");
+            "The files were computed with another SQLite, of which a node would have kept a copy."
+        );
         Assert.Equal(FingerprintOf(SqlRules.Second).Value, database.InForce);
         const string Rows = "SELECT id, name, drawn, since FROM people";
         const string Written =
@@ -88,9 +105,17 @@ public sealed class RuleSetTests
         Assert.Null((await database.AgreeAsync(SqlCommandCodec.Encode(FingerprintOf(SqlRules.First)))).Refusal);
         await database.ExecuteAsync(Gifts);
 
-        Assert.Contains("may not be modified", Failure(await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('free')")), StringComparison.Ordinal);
+        Assert.Contains(
+            "may not be modified",
+            Failure(await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('free')")),
+            StringComparison.Ordinal
+        );
         await database.ReopenAsync();
-        Assert.Contains("may not be modified", Failure(await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('free')")), StringComparison.Ordinal);
+        Assert.Contains(
+            "may not be modified",
+            Failure(await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('free')")),
+            StringComparison.Ordinal
+        );
         Assert.Null((await ChangeAsync(database, SqlRules.Newest)).Refusal);
         Assert.Null((await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('free')")).FirstFailure);
     }
@@ -101,7 +126,12 @@ public sealed class RuleSetTests
     [Fact]
     public async Task EntriesAreAppliedByTheSetThatWasInForceAtTheirPlaceAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.First });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
         await database.ExecuteAsync(Gifts);
         byte[] earlier = await database.ImageAsync();
         await database.ReopenAsync(static options => options with { Rules = SqlRules.Newest });
@@ -119,9 +149,22 @@ public sealed class RuleSetTests
     [Fact]
     public async Task A_running_query_is_unaffected_by_a_rule_change()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.First, Inline = false });
-        await database.ExecuteAsync("CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) INSERT INTO t SELECT hex(zeroblob(50)) FROM n");
-        await using IAsyncEnumerator<SqlAnswer> pieces = database.Machine.StreamAsync(new SqlQuery([new SqlStatement("SELECT a FROM t")]), TestContext.Current.CancellationToken).GetAsyncEnumerator(TestContext.Current.CancellationToken);
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+                Inline = false,
+            }
+        );
+        await database.ExecuteAsync(
+            "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) INSERT INTO t SELECT hex(zeroblob(50)) FROM n"
+        );
+        await using IAsyncEnumerator<SqlAnswer> pieces = database
+            .Machine.StreamAsync(
+                new SqlQuery([new SqlStatement("SELECT a FROM t")]),
+                TestContext.Current.CancellationToken
+            )
+            .GetAsyncEnumerator(TestContext.Current.CancellationToken);
         Assert.True(await pieces.MoveNextAsync());
 
         Assert.Null((await ChangeAsync(database, SqlRules.Newest)).Refusal);
@@ -131,8 +174,7 @@ public sealed class RuleSetTests
         do
         {
             rows += pieces.Current.Results.OfType<SqlRows>().Sum(static part => part.Count);
-        }
-        while (await pieces.MoveNextAsync());
+        } while (await pieces.MoveNextAsync());
         Assert.Equal(20_000, rows);
         Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM t"));
     }
@@ -141,11 +183,20 @@ public sealed class RuleSetTests
     public async Task A_node_too_old_for_the_rules_in_force_asks_to_be_upgraded()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        var later = new Fingerprint("0123456789abcdef0123456789abcdef", $"SQLite {database.Machine.LibraryVersion}, {SqlRules.Label(SqlRules.Newest.Number + 1)}, foreign keys enforced, fingerprint 01234567");
+        var later = new Fingerprint(
+            "0123456789abcdef0123456789abcdef",
+            $"SQLite {database.Machine.LibraryVersion}, {SqlRules.Label(SqlRules.Newest.Number + 1)}, foreign keys enforced, fingerprint 01234567"
+        );
 
-        SqliteLibraryException halted = await Assert.ThrowsAsync<SqliteLibraryException>(() => ChangeAsync(database, later));
+        SqliteLibraryException halted = await Assert.ThrowsAsync<SqliteLibraryException>(() =>
+            ChangeAsync(database, later)
+        );
 
-        Assert.Contains($"{SqlRules.Label(SqlRules.Newest.Number + 1)}, and this program has them up to {SqlRules.Newest.Number}", halted.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"{SqlRules.Label(SqlRules.Newest.Number + 1)}, and this program has them up to {SqlRules.Newest.Number}",
+            halted.Message,
+            StringComparison.Ordinal
+        );
         Assert.Contains("Update this node to the release", halted.Message, StringComparison.Ordinal);
     }
 
@@ -159,9 +210,18 @@ public sealed class RuleSetTests
     [InlineData("INSERT INTO t SELECT line FROM hits", "unsafe use of highlight()")]
     public async Task Rule_set_1_still_rejects_what_later_sets_accept(string sql, string why)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.First });
-        await database.ExecuteAsync("CREATE TABLE t(a); CREATE VIEW shape AS SELECT name FROM pragma_table_info('t'); CREATE VIRTUAL TABLE f USING fts5(a)");
-        await database.ExecuteAsync("CREATE VIEW hits AS SELECT highlight(f, 0, '[', ']') AS line FROM f WHERE f MATCH 'a'");
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
+        await database.ExecuteAsync(
+            "CREATE TABLE t(a); CREATE VIEW shape AS SELECT name FROM pragma_table_info('t'); CREATE VIRTUAL TABLE f USING fts5(a)"
+        );
+        await database.ExecuteAsync(
+            "CREATE VIEW hits AS SELECT highlight(f, 0, '[', ']') AS line FROM f WHERE f MATCH 'a'"
+        );
 
         Assert.Contains(why, Failure(await database.ExecuteAsync(sql)), StringComparison.Ordinal);
         Assert.Null((await ChangeAsync(database, SqlRules.Newest)).Refusal);
@@ -175,37 +235,80 @@ public sealed class RuleSetTests
     [InlineData("REINDEX")]
     public async Task AnIndexOfManyRowsTakesNoLargerBudgetAsync(string sql)
     {
-        await using TestDatabase first = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.First });
-        await using TestDatabase second = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.Second });
+        await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
+        await using TestDatabase second = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Second,
+            }
+        );
         foreach (TestDatabase database in new[] { first, second })
         {
-            await database.ExecuteAsync("CREATE TABLE t(a, b); CREATE INDEX j ON t(b); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) INSERT INTO t SELECT i, i FROM n");
+            await database.ExecuteAsync(
+                "CREATE TABLE t(a, b); CREATE INDEX j ON t(b); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) INSERT INTO t SELECT i, i FROM n"
+            );
         }
 
         SqlRequest request = TestDatabase.Request(sql) with { StepBudget = 20_000 };
-        Assert.Contains("more than its 20000 steps", (await first.ExecuteAsync(request))[0].Refusal?.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "more than its 20000 steps",
+            (await first.ExecuteAsync(request))[0].Refusal?.Message,
+            StringComparison.Ordinal
+        );
         Assert.Null((await second.ExecuteAsync(request))[0].FirstFailure);
-        Assert.NotNull((await second.ExecuteAsync(TestDatabase.Request("UPDATE t SET a=1") with { StepBudget = 20_000 }))[0].Refusal);
+        Assert.NotNull(
+            (await second.ExecuteAsync(TestDatabase.Request("UPDATE t SET a=1") with { StepBudget = 20_000 }))[
+                0
+            ].Refusal
+        );
     }
 
     [Fact]
     public async Task TheNameOfAVirtualTableIsNotTakenForAKeywordAsync()
     {
-        await using TestDatabase first = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.First });
-        await using TestDatabase second = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.Second });
-        const string Housing = "CREATE VIRTUAL TABLE housing USING fts5(body); INSERT INTO housing VALUES ('a house'); INSERT INTO gifts_content VALUES ('free')";
+        await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
+        await using TestDatabase second = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Second,
+            }
+        );
+        const string Housing =
+            "CREATE VIRTUAL TABLE housing USING fts5(body); INSERT INTO housing VALUES ('a house'); INSERT INTO gifts_content VALUES ('free')";
         foreach (TestDatabase database in new[] { first, second })
         {
             Assert.Null((await database.ExecuteAsync(Gifts)).FirstFailure);
         }
 
-        Assert.Contains("gifts_content may not be modified", Failure(await first.ExecuteAsync(Housing)), StringComparison.Ordinal);
+        Assert.Contains(
+            "gifts_content may not be modified",
+            Failure(await first.ExecuteAsync(Housing)),
+            StringComparison.Ordinal
+        );
         Assert.Null((await second.ExecuteAsync(Housing)).FirstFailure);
-        Assert.Contains("may not be modified", Failure(await second.ExecuteAsync("DELETE FROM gifts_node")), StringComparison.Ordinal);
+        Assert.Contains(
+            "may not be modified",
+            Failure(await second.ExecuteAsync("DELETE FROM gifts_node")),
+            StringComparison.Ordinal
+        );
 
         using var backup = new MemoryStream();
         await second.Machine.BackupAsync(backup, cancellation: TestContext.Current.CancellationToken);
-        Assert.Contains("the module", (await SnapshotTests.LoadAsync(first, backup.ToArray())).Refusal?.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "the module",
+            (await SnapshotTests.LoadAsync(first, backup.ToArray())).Refusal?.Message,
+            StringComparison.Ordinal
+        );
         Assert.Null((await SnapshotTests.LoadAsync(second, backup.ToArray())).Refusal);
         Assert.Equal("'a house'", await second.RowsAsync("SELECT body FROM housing WHERE housing MATCH 'house'"));
     }
@@ -213,8 +316,18 @@ public sealed class RuleSetTests
     [Fact]
     public async Task AFunctionMayHaveAThousandArgumentsAsInSqliteAsync()
     {
-        await using TestDatabase first = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.First });
-        await using TestDatabase second = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.Second });
+        await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
+        await using TestDatabase second = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Second,
+            }
+        );
         string row = $"INSERT INTO t VALUES (json_object({List(500, static i => $"'k{i}', json_array({i})")}))";
         string changed = $"UPDATE t SET a=json_set(a, {List(499, static i => $"'$.k{i}', json_array({i}, 'new')")})";
         foreach (TestDatabase database in new[] { first, second })
@@ -226,7 +339,11 @@ public sealed class RuleSetTests
         Assert.Null((await second.ExecuteAsync(row)).FirstFailure);
         Assert.Null((await second.ExecuteAsync(changed)).FirstFailure);
         Assert.Equal("'[300,\"new\"]'|'[499]'", await second.RowsAsync("SELECT a ->> '$.k300', a ->> '$.k499' FROM t"));
-        Assert.Contains("too many arguments", Failure(await second.ExecuteAsync($"SELECT max({List(1_001, static i => $"{i}")})")), StringComparison.Ordinal);
+        Assert.Contains(
+            "too many arguments",
+            Failure(await second.ExecuteAsync($"SELECT max({List(1_001, static i => $"{i}")})")),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>These functions are metered for each argument count up to 127.</summary>
@@ -236,13 +353,26 @@ public sealed class RuleSetTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(a)");
         string paths = $"JSON_Extract(a, {List(127, static i => $"'$.k{i}'")})";
-        foreach (string sql in new[] { $"SELECT {paths} FROM t", $"CREATE TABLE u(a CHECK (1, {paths}))", $"CREATE TRIGGER r AFTER INSERT ON t BEGIN SELECT 1; SELECT {paths} FROM t; END" })
+        foreach (
+            string sql in new[]
+            {
+                $"SELECT {paths} FROM t",
+                $"CREATE TABLE u(a CHECK (1, {paths}))",
+                $"CREATE TRIGGER r AFTER INSERT ON t BEGIN SELECT 1; SELECT {paths} FROM t; END",
+            }
+        )
         {
             Assert.Equal(Refusals.ManyPaths, Failure(await database.ExecuteAsync(sql)));
             Assert.Equal(Refusals.ManyPaths, Failure(await database.QueryAsync(sql)));
         }
 
-        Assert.Null((await database.ExecuteAsync($"SELECT json_extract('{{}}', {List(126, static i => $"'$.k{i}'")}), json_array({List(900, static i => $"{i}")})")).FirstFailure);
+        Assert.Null(
+            (
+                await database.ExecuteAsync(
+                    $"SELECT json_extract('{{}}', {List(126, static i => $"'$.k{i}'")}), json_array({List(900, static i => $"{i}")})"
+                )
+            ).FirstFailure
+        );
     }
 
     [Theory]
@@ -256,7 +386,8 @@ public sealed class RuleSetTests
     [InlineData("", null)]
     public void TheModuleIsReadAsSqliteReadsIt(string sql, string? module) => Assert.Equal(module, Modules.Of(sql));
 
-    private static string List(int count, Func<int, string> item) => string.Join(", ", Enumerable.Range(0, count).Select(item));
+    private static string List(int count, Func<int, string> item) =>
+        string.Join(", ", Enumerable.Range(0, count).Select(item));
 
     private static string Failure(SqlAnswer answer) => answer.FirstFailure?.Message ?? "";
 
@@ -264,10 +395,15 @@ public sealed class RuleSetTests
     [Fact]
     public async Task A_restarted_node_rebuilds_an_expression_index_when_the_rules_change()
     {
-        await using TestDatabase database =
-            await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.Second });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.Second,
+            }
+        );
         await database.ExecuteAsync(
-            "CREATE TABLE t(a); CREATE INDEX ta ON t(substr(printf('%.3c', a), 2)); INSERT INTO t VALUES ('x')");
+            "CREATE TABLE t(a); CREATE INDEX ta ON t(substr(printf('%.3c', a), 2)); INSERT INTO t VALUES ('x')"
+        );
         await database.ReopenAsync(static options => options with { Rules = SqlRules.Newest });
 
         SqlAnswer changed = await ChangeAsync(database, SqlRules.Newest);
@@ -275,9 +411,11 @@ public sealed class RuleSetTests
         Assert.Null(changed.Refusal);
     }
 
-    private static Fingerprint FingerprintOf(SqlRules rules) => new Engine(SqliteLibrary.Load(null), foreignKeys: true, rules).Fingerprint;
+    private static Fingerprint FingerprintOf(SqlRules rules) =>
+        new Engine(SqliteLibrary.Load(null), foreignKeys: true, rules).Fingerprint;
 
-    private static Task<SqlAnswer> ChangeAsync(TestDatabase database, SqlRules next) => ChangeAsync(database, FingerprintOf(next));
+    private static Task<SqlAnswer> ChangeAsync(TestDatabase database, SqlRules next) =>
+        ChangeAsync(database, FingerprintOf(next));
 
     private static async Task<SqlAnswer> ChangeAsync(TestDatabase database, Fingerprint next)
     {

@@ -31,7 +31,10 @@ public sealed class RulesTests
         ("a view", "SELECT a FROM v"),
         ("a view of views", "SELECT a FROM w"),
         ("a common table expression, twice", "WITH c AS (SELECT a, x FROM t) SELECT p.a FROM c p, c q"),
-        ("a recursive one", "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 100) SELECT sum(i) FROM n"),
+        (
+            "a recursive one",
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 100) SELECT sum(i) FROM n"
+        ),
         ("a join of five", "SELECT 1 FROM t a, t b, t c, t d JOIN t e"),
         ("rows counted", "SELECT count(*) FROM t"),
         ("instr", "SELECT instr(x, x) FROM t WHERE id=1"),
@@ -43,7 +46,10 @@ public sealed class RulesTests
         ("json_patch", "SELECT json_patch(j, j) FROM t WHERE id=1"),
         ("json_set", "SELECT length(json_set('{}', '$.a', x, '$.b', x)) FROM t WHERE id=1"),
         ("json_extract of few paths", "SELECT json_extract(j, '$.a') FROM t WHERE id=1"),
-        ("json_extract of many", $"SELECT json_extract('[{new string(' ', 1000)}]', {List(10, static i => $"'$[{i}]'")})"),
+        (
+            "json_extract of many",
+            $"SELECT json_extract('[{new string(' ', 1000)}]', {List(10, static i => $"'$[{i}]'")})"
+        ),
         ("a deep path", "SELECT json_set('{}', '$' || replace(hex(zeroblob(20000)), '0', '.a'), 1)"),
         ("the machine's digits", "SELECT sin(1)"),
         ("more than 4 KiB in a value", "SELECT length(hex(zeroblob(2049))) FROM t"),
@@ -56,7 +62,10 @@ public sealed class RulesTests
         ("windows", $"SELECT {List(60, static i => $"sum(a) OVER (ORDER BY a + {i})")} FROM t"),
         ("aggregates", $"SELECT {List(100, static i => $"sum(a + {i})")} FROM t"),
         ("parameters by name", $"SELECT 1 WHERE 0 IN ({List(500, static i => $":p{i}")})"),
-        ("constants of a CASE", $"SELECT CASE a {string.Concat(Enumerable.Range(0, 300).Select(static i => $" WHEN {i} THEN {i}"))} END FROM t"),
+        (
+            "constants of a CASE",
+            $"SELECT CASE a {string.Concat(Enumerable.Range(0, 300).Select(static i => $" WHEN {i} THEN {i}"))} END FROM t"
+        ),
         ("constants of a list", $"SELECT 1 WHERE 0 IN ({List(500, static i => $"{i + 1}")})"),
         ("common table expressions", $"WITH {List(100, static i => $"c{i} AS (SELECT 1)")} SELECT 1"),
         ("a compound", string.Join(" UNION ", Enumerable.Repeat("SELECT a, x FROM t", 60))),
@@ -64,7 +73,10 @@ public sealed class RulesTests
         ("an altered table", "ALTER TABLE t RENAME COLUMN x TO y"),
         ("statistics", "ANALYZE"),
         ("a statement undone", "CREATE TABLE n(a); INSERT INTO n VALUES (json('x')); SELECT a FROM n"),
-        ("a transaction rolled back", "INSERT INTO l VALUES (1, 2); INSERT OR ROLLBACK INTO u VALUES (1); SELECT a FROM t WHERE id=1"),
+        (
+            "a transaction rolled back",
+            "INSERT INTO l VALUES (1, 2); INSERT OR ROLLBACK INTO u VALUES (1); SELECT a FROM t WHERE id=1"
+        ),
         ("more of those than may be", string.Concat(Enumerable.Repeat("INSERT OR ROLLBACK INTO u VALUES (1);", 17))),
         ("a row set beside FROM", "UPDATE t SET (a, x)=(SELECT 1, 2) FROM u"),
         ("a transaction left open", "BEGIN; SELECT 1"),
@@ -75,7 +87,10 @@ public sealed class RulesTests
         ("a savepoint", "SAVEPOINT x"),
         ("a name of ours", "CREATE TABLE _graft_x(a)"),
         ("an explanation", "EXPLAIN SELECT 1"),
-        ("an answer that is too long", "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 300) SELECT x FROM n, t WHERE t.id=1"),
+        (
+            "an answer that is too long",
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 300) SELECT x FROM n, t WHERE t.id=1"
+        ),
         ("a budget spent", "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT sum(i) FROM n"),
     ];
 
@@ -88,15 +103,26 @@ public sealed class RulesTests
         SqlRules rules = SqlRules.All.Single(rules => rules.Number == number);
         bool isReleased = rules.ReleasedAs is not null;
         SqliteLibrary library = SqliteLibrary.Load(null);
-        string name = isReleased ? $"{rules.NameFor(library)} on SQLite {library.Version}" : Number($"set {number}, not released, on SQLite {library.Version}");
-        string settings = isReleased ? "" : $"\n\n{rules.NameFor(library)["SqlRules { ".Length..^" }".Length].Replace(", ", "\n", StringComparison.Ordinal)}";
-        string found = $"{name}{settings}\n\n{string.Join("\n\n", await ChargesAsync(rules), await AllowedAsync(rules), Functions(), Limits(), await DigestAsync(rules))}\n";
+        string name = isReleased
+            ? $"{rules.NameFor(library)} on SQLite {library.Version}"
+            : Number($"set {number}, not released, on SQLite {library.Version}");
+        string settings = isReleased
+            ? ""
+            : $"\n\n{rules.NameFor(library)["SqlRules { ".Length..^" }".Length].Replace(", ", "\n", StringComparison.Ordinal)}";
+        string found =
+            $"{name}{settings}\n\n{string.Join("\n\n", await ChargesAsync(rules), await AllowedAsync(rules), Functions(), Limits(), await DigestAsync(rules))}\n";
         found += await DecimalsAsync(rules);
 
         string path = Path.Combine(SourceTree.Root, "tests", "Graft.Sqlite.Tests", Number($"rules-{number}.txt"));
-        string[] expected = File.Exists(path) ? await File.ReadAllLinesAsync(path, TestContext.Current.CancellationToken) : [""];
+        string[] expected = File.Exists(path)
+            ? await File.ReadAllLinesAsync(path, TestContext.Current.CancellationToken)
+            : [""];
         string[] lines = found.TrimEnd('\n').Split('\n');
-        string[] changes = [.. expected.Except(lines).Select(static line => $"- {line}"), .. lines.Except(expected).Select(static line => $"+ {line}")];
+        string[] changes =
+        [
+            .. expected.Except(lines).Select(static line => $"- {line}"),
+            .. lines.Except(expected).Select(static line => $"+ {line}"),
+        ];
         bool mayChange = !isReleased || expected[0] != name;
         if (changes.Length > 0 && mayChange && Environment.GetEnvironmentVariable("GRAFT_REWRITE") == "1")
         {
@@ -107,19 +133,23 @@ public sealed class RulesTests
 
         Assert.True(
             changes.Length == 0,
-            (mayChange
-                ? $"""
-                  Set {number} of the rules decides otherwise than {Path.GetFileName(path)} says. {(isReleased ? "It's released, but SQLite is another version" : "It isn't released, so it may")}.
-                  If you meant that, GRAFT_REWRITE=1 ./test --filter-class '*RulesTests' writes the file anew; read the difference.
-                  """
-                : $"""
-                  Set {number} of the rules is released, and decides otherwise now.
+            (
+                mayChange
+                    ? $"""
+                    Set {number} of the rules decides otherwise than {Path.GetFileName(path)} says. {(
+                        isReleased ? "It's released, but SQLite is another version" : "It isn't released, so it may"
+                    )}.
+                    If you meant that, GRAFT_REWRITE=1 ./test --filter-class '*RulesTests' writes the file anew; read the difference.
+                    """
+                    : $"""
+                    Set {number} of the rules is released, and decides otherwise now.
 
-                  Each node decides for itself what a request is charged and whether it's refused. While a cluster is updated, nodes of two releases apply the same log: where they decide
-                  otherwise their data differ. If you didn't mean to change this, take it back. If you did, make it a rule of the newest set, on which the place that you have changed
-                  depends: SqlRules says how (docs/internals/sqlite.md, section 13).
-                  """)
-            + $"\n\n{string.Join('\n', changes.Take(40))}");
+                    Each node decides for itself what a request is charged and whether it's refused. While a cluster is updated, nodes of two releases apply the same log: where they decide
+                    otherwise their data differ. If you didn't mean to change this, take it back. If you did, make it a rule of the newest set, on which the place that you have changed
+                    depends: SqlRules says how (docs/internals/sqlite.md, section 13).
+                    """
+            ) + $"\n\n{string.Join('\n', changes.Take(40))}"
+        );
     }
 
     /// <summary>
@@ -133,12 +163,18 @@ public sealed class RulesTests
     public void NodesKnowTheRulesOfAReleaseByTheSameFingerprint(int number, string fingerprint)
     {
         SqliteLibrary library = SqliteLibrary.Load(null);
-        Assert.SkipUnless(library.Version == "3.53.4" && OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture == Architecture.X64, "The number is of another library.");
+        Assert.SkipUnless(
+            library.Version == "3.53.4"
+                && OperatingSystem.IsLinux()
+                && RuntimeInformation.ProcessArchitecture == Architecture.X64,
+            "The number is of another library."
+        );
         SqlRules rules = SqlRules.All.Single(rules => rules.Number == number);
         Assert.Equal(fingerprint, FingerprintProbe.Of(library, foreignKeys: true, rules).Value);
     }
 
-    private static Task<TestDatabase> OpenAsync(SqlRules rules) => TestDatabase.OpenAsync(options => options with { Rules = rules });
+    private static Task<TestDatabase> OpenAsync(SqlRules rules) =>
+        TestDatabase.OpenAsync(options => options with { Rules = rules });
 
     private static async Task<string> ChargesAsync(SqlRules rules)
     {
@@ -148,8 +184,15 @@ public sealed class RulesTests
             await using TestDatabase database = await OpenAsync(rules);
             Assert.Null((await database.ExecuteAsync(Schema)).FirstFailure);
             SqlAnswer answer = await database.ExecuteAsync(sql);
-            string end = answer.Refusal is { } refusal ? Number($"refused {refusal.Code}") : string.Join(", ", answer.Results.Select(static result => result is SqlFailure failure ? Number($"error {failure.Code}") : "done"));
-            text.Append(CultureInfo.InvariantCulture, $"\n{answer.Steps,9} {kind}: {end}");
+            string end = answer.Refusal is { } refusal
+                ? Number($"refused {refusal.Code}")
+                : string.Join(
+                    ", ",
+                    answer.Results.Select(static result =>
+                        result is SqlFailure failure ? Number($"error {failure.Code}") : "done"
+                    )
+                );
+            text.Append(CultureInfo.InvariantCulture, $"\n{answer.Steps, 9} {kind}: {end}");
         }
 
         return text.ToString();
@@ -159,22 +202,49 @@ public sealed class RulesTests
     private static async Task<string> AllowedAsync(SqlRules rules)
     {
         await using TestDatabase database = await OpenAsync(rules);
-        string[] modules = await NamesAsync(database, "SELECT DISTINCT name FROM pragma_module_list WHERE name NOT LIKE 'pragma_%'");
+        string[] modules = await NamesAsync(
+            database,
+            "SELECT DISTINCT name FROM pragma_module_list WHERE name NOT LIKE 'pragma_%'"
+        );
         string[] functions = await NamesAsync(database, "SELECT DISTINCT name FROM pragma_function_list");
-        using SqliteConnection plain = SqliteConnection.Open(SqliteLibrary.Load(null), ":memory:", OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);
-        string[] pragmas = [.. TableShape.Column(plain, "SELECT name FROM pragma_pragma_list").Order(StringComparer.Ordinal)];
+        using SqliteConnection plain = SqliteConnection.Open(
+            SqliteLibrary.Load(null),
+            ":memory:",
+            OpenFlags.ReadWrite | OpenFlags.NoMutex,
+            vfs: null
+        );
+        string[] pragmas =
+        [
+            .. TableShape.Column(plain, "SELECT name FROM pragma_pragma_list").Order(StringComparer.Ordinal),
+        ];
         Assert.True(modules.Length > 5 && functions.Length > 100 && pragmas.Length > 50);
         return $"""
             modules: {string.Join(' ', modules.Where(static name => Modules.IsAllowed(Encoding.UTF8.GetBytes(name))))}
-            functions refused: {string.Join(' ', functions.Where(static name => Modules.WhyNotCall(Encoding.UTF8.GetBytes(name)) is not null))}
-            pragmas: {string.Join(' ', pragmas.Where(static name => Pragmas.IsForWrites(Encoding.UTF8.GetBytes(name), hasArgument: false)))}
-            pragmas with a value: {string.Join(' ', pragmas.Where(static name => Pragmas.IsForWrites(Encoding.UTF8.GetBytes(name), hasArgument: true)))}
+            functions refused: {string.Join(
+                ' ',
+                functions.Where(static name => Modules.WhyNotCall(Encoding.UTF8.GetBytes(name)) is not null)
+            )}
+            pragmas: {string.Join(
+                ' ',
+                pragmas.Where(static name => Pragmas.IsForWrites(Encoding.UTF8.GetBytes(name), hasArgument: false))
+            )}
+            pragmas with a value: {string.Join(
+                ' ',
+                pragmas.Where(static name => Pragmas.IsForWrites(Encoding.UTF8.GetBytes(name), hasArgument: true))
+            )}
             """;
     }
 
-    private static string Functions() => "functions with a price\n" + string.Join('\n', MeteredFunctions.All
-        .GroupBy(static each => (each.Name, each.Cost))
-        .Select(static each => $"{each.Key.Cost} {each.Key.Name} {string.Join(',', each.Select(static one => one.Arguments).Where(static count => count < 10))}"));
+    private static string Functions() =>
+        "functions with a price\n"
+        + string.Join(
+            '\n',
+            MeteredFunctions
+                .All.GroupBy(static each => (each.Name, each.Cost))
+                .Select(static each =>
+                    $"{each.Key.Cost} {each.Key.Name} {string.Join(',', each.Select(static one => one.Arguments).Where(static count => count < 10))}"
+                )
+        );
 
     // These results come from .NET, which can change too.
     private static async Task<string> DecimalsAsync(SqlRules rules)
@@ -189,32 +259,44 @@ public sealed class RulesTests
         foreach (string sql in DecimalFunctionTests.Expressions)
         {
             SqlAnswer answer = await database.ExecuteAsync($"SELECT {sql}");
-            text.Append(CultureInfo.InvariantCulture, $"{answer.Steps,9} {sql}: {TestDatabase.Text(answer)}\n");
+            text.Append(CultureInfo.InvariantCulture, $"{answer.Steps, 9} {sql}: {TestDatabase.Text(answer)}\n");
         }
 
         return text.ToString();
     }
 
     // SQLite's own limits are part of the fingerprint and need not be listed.
-    private static string Limits() => Number($"""
-        steps {SqlRequest.StepBudgetMax}
-        bytes of an answer {SqlFormat.AnswerBytesMin} to {SqlFormat.CommandAnswerBytesMax}
-        views {FixedSettings.ViewsMax}, tables and triggers {FixedSettings.TablesAndTriggersMax}
-        bytes of a path {MeteredFunctions.PathBytesMax}, views nested {SqlMeasure.DepthMax}
-        bytes of an upload {Upload.SizeMax}
-        """);
+    private static string Limits() =>
+        Number(
+            $"""
+            steps {SqlRequest.StepBudgetMax}
+            bytes of an answer {SqlFormat.AnswerBytesMin} to {SqlFormat.CommandAnswerBytesMax}
+            views {FixedSettings.ViewsMax}, tables and triggers {FixedSettings.TablesAndTriggersMax}
+            bytes of a path {MeteredFunctions.PathBytesMax}, views nested {SqlMeasure.DepthMax}
+            bytes of an upload {Upload.SizeMax}
+            """
+        );
 
     private static async Task<string> DigestAsync(SqlRules rules)
     {
         await using TestDatabase database = await OpenAsync(rules);
-        await database.ExecuteAsync(Schema + "; CREATE TABLE k(b TEXT, c, g AS (c + 1), h AS (c + 2) STORED, PRIMARY KEY (c, b)) WITHOUT ROWID; INSERT INTO k VALUES ('ü', 9223372036854775806 - 10), ('', 1e300)");
+        await database.ExecuteAsync(
+            Schema
+                + "; CREATE TABLE k(b TEXT, c, g AS (c + 1), h AS (c + 2) STORED, PRIMARY KEY (c, b)) WITHOUT ROWID; INSERT INTO k VALUES ('ü', 9223372036854775806 - 10), ('', 1e300)"
+        );
         return $"a digest: {(await database.DigestAsync()).ToString("x32", CultureInfo.InvariantCulture)}";
     }
 
     private static async Task<string[]> NamesAsync(TestDatabase database, string sql) =>
-        [.. (await database.RowsAsync(sql)).Split('\n').Select(static name => name.Trim('\'')).Order(StringComparer.Ordinal)];
+        [
+            .. (await database.RowsAsync(sql))
+                .Split('\n')
+                .Select(static name => name.Trim('\''))
+                .Order(StringComparer.Ordinal),
+        ];
 
-    private static string List(int count, Func<int, string> item) => string.Join(',', Enumerable.Range(0, count).Select(item));
+    private static string List(int count, Func<int, string> item) =>
+        string.Join(',', Enumerable.Range(0, count).Select(item));
 
     private static string Number(FormattableString text) => FormattableString.Invariant(text);
 }

@@ -15,7 +15,8 @@ public sealed class ShallowTests
         await AssertAlikeAsync(
             "CREATE TABLE t(a)",
             TestDatabase.Request(Insert, SqlValue.FromInteger(1)),
-            TestDatabase.Request(Insert, SqlValue.FromInteger(2)));
+            TestDatabase.Request(Insert, SqlValue.FromInteger(2))
+        );
     }
 
     [Fact]
@@ -30,7 +31,8 @@ public sealed class ShallowTests
             "CREATE TABLE t(a)",
             TestDatabase.Request(Growing, few, word),
             TestDatabase.Request(Growing, many, word),
-            TestDatabase.Request(Growing, few, word));
+            TestDatabase.Request(Growing, few, word)
+        );
     }
 
     [Fact]
@@ -41,7 +43,8 @@ public sealed class ShallowTests
             TestDatabase.Request(Insert, SqlValue.FromInteger(1)),
             TestDatabase.Request(Insert, SqlValue.FromInteger(2)),
             TestDatabase.Request(Insert, SqlValue.FromInteger(1)),
-            TestDatabase.Request(Insert, SqlValue.FromInteger(3)));
+            TestDatabase.Request(Insert, SqlValue.FromInteger(3))
+        );
     }
 
     [Fact]
@@ -57,8 +60,12 @@ public sealed class ShallowTests
 
     private static async Task AssertAlikeAsync(string schema, byte[][] encoded)
     {
-        await using TestDatabase threaded = await TestDatabase.OpenAsync(
-            static options => options with { Inline = false });
+        await using TestDatabase threaded = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+            }
+        );
         await using TestDatabase inline = await TestDatabase.OpenAsync();
         ReadOnlyMemory<byte>[] commands = [.. encoded.Select(static command => (ReadOnlyMemory<byte>)command)];
         foreach (TestDatabase each in (TestDatabase[])[threaded, inline])
@@ -76,7 +83,9 @@ public sealed class ShallowTests
         await inline.CommitAsync();
 
         Assert.Equal(
-            expected.Select(static answer => answer.ToArray()), answers.Select(static answer => answer.ToArray()));
+            expected.Select(static answer => answer.ToArray()),
+            answers.Select(static answer => answer.ToArray())
+        );
         Assert.Equal(await inline.RowsAsync("SELECT * FROM t"), await threaded.RowsAsync("SELECT * FROM t"));
     }
 }

@@ -12,9 +12,18 @@ public sealed class SharingTests
     {
         await using TestDatabase database = await OpenAsync();
         using var over = new CancellationTokenSource();
-        Task<SqlAnswer>[] endless = [.. Enumerable.Range(0, 8).Select(_ => AskAsync(database, Endless, one, "10.0.0.1", over.Token))];
+        Task<SqlAnswer>[] endless =
+        [
+            .. Enumerable.Range(0, 8).Select(_ => AskAsync(database, Endless, one, "10.0.0.1", over.Token)),
+        ];
 
-        SqlAnswer answer = await AskAsync(database, "SELECT 1", other, "10.0.0.2", TestContext.Current.CancellationToken);
+        SqlAnswer answer = await AskAsync(
+            database,
+            "SELECT 1",
+            other,
+            "10.0.0.2",
+            TestContext.Current.CancellationToken
+        );
 
         Assert.Equal("1", TestDatabase.Text(answer));
         Assert.DoesNotContain(endless, static query => query.IsCompleted);
@@ -26,7 +35,12 @@ public sealed class SharingTests
     public async Task A_restarted_query_keeps_its_timeout()
     {
         await using TestDatabase database = await OpenAsync();
-        Task<SqlAnswer>[] endless = [.. Enumerable.Range(0, 4).Select(_ => AskAsync(database, Endless, "ada", "", TestContext.Current.CancellationToken, seconds: 2))];
+        Task<SqlAnswer>[] endless =
+        [
+            .. Enumerable
+                .Range(0, 4)
+                .Select(_ => AskAsync(database, Endless, "ada", "", TestContext.Current.CancellationToken, seconds: 2)),
+        ];
         await AskAsync(database, "SELECT 1", "bob", "", TestContext.Current.CancellationToken);
 
         foreach (SqlAnswer answer in await Task.WhenAll(endless))
@@ -41,7 +55,13 @@ public sealed class SharingTests
         await using TestDatabase database = await OpenAsync();
 
         SqlAnswer answer = await AskAsync(
-            database, "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT max(hex(zeroblob(20000000+i%2))) FROM n", "ada", "", TestContext.Current.CancellationToken, seconds: 1);
+            database,
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT max(hex(zeroblob(20000000+i%2))) FROM n",
+            "ada",
+            "",
+            TestContext.Current.CancellationToken,
+            seconds: 1
+        );
 
         // SQLite calls the progress handler every thousand steps, which would take many seconds here.
         Assert.Contains("ran for longer than 1 s", TestDatabase.Text(answer), StringComparison.Ordinal);
@@ -51,13 +71,37 @@ public sealed class SharingTests
     [Fact]
     public async Task A_sort_that_needs_too_much_disk_space_fails_without_affecting_others()
     {
-        await using TestDatabase database = await OpenAsync(static options => options with { TemporaryBytesMax = 64 << 20 });
-        const string Sorts = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT {0}), m AS MATERIALIZED (SELECT randomblob(1000000) b FROM n) SELECT count(*) FROM (SELECT b FROM m ORDER BY b)";
+        await using TestDatabase database = await OpenAsync(static options =>
+            options with
+            {
+                TemporaryBytesMax = 64 << 20,
+            }
+        );
+        const string Sorts =
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT {0}), m AS MATERIALIZED (SELECT randomblob(1000000) b FROM n) SELECT count(*) FROM (SELECT b FROM m ORDER BY b)";
 
-        SqlAnswer large = await AskAsync(database, string.Format(null, Sorts, 200), "ada", "", TestContext.Current.CancellationToken, seconds: 60);
-        SqlAnswer small = await AskAsync(database, string.Format(null, Sorts, 10), "ada", "", TestContext.Current.CancellationToken, seconds: 60);
+        SqlAnswer large = await AskAsync(
+            database,
+            string.Format(null, Sorts, 200),
+            "ada",
+            "",
+            TestContext.Current.CancellationToken,
+            seconds: 60
+        );
+        SqlAnswer small = await AskAsync(
+            database,
+            string.Format(null, Sorts, 10),
+            "ada",
+            "",
+            TestContext.Current.CancellationToken,
+            seconds: 60
+        );
 
-        Assert.Contains("needs more room on the disk than queries have", TestDatabase.Text(large), StringComparison.Ordinal);
+        Assert.Contains(
+            "needs more room on the disk than queries have",
+            TestDatabase.Text(large),
+            StringComparison.Ordinal
+        );
         Assert.Equal("10", TestDatabase.Text(small));
         Assert.Empty(Directory.GetFiles(database.Directory, "*.tmp"));
     }
@@ -66,20 +110,53 @@ public sealed class SharingTests
     public async Task Query_sorts_leave_disk_space_for_writes()
     {
         long free = 60 << 20;
-        await using TestDatabase database = await OpenAsync(options => options with { FreeBytes = () => free -= 1 << 20 });
+        await using TestDatabase database = await OpenAsync(options =>
+            options with
+            {
+                FreeBytes = () => free -= 1 << 20,
+            }
+        );
 
         SqlAnswer answer = await AskAsync(
-            database, "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 100) SELECT count(*) FROM (SELECT randomblob(1000000) b FROM n ORDER BY b)", "ada", "", TestContext.Current.CancellationToken, seconds: 60);
+            database,
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 100) SELECT count(*) FROM (SELECT randomblob(1000000) b FROM n ORDER BY b)",
+            "ada",
+            "",
+            TestContext.Current.CancellationToken,
+            seconds: 60
+        );
 
-        Assert.Contains("needs more room on the disk than queries have", TestDatabase.Text(answer), StringComparison.Ordinal);
+        Assert.Contains(
+            "needs more room on the disk than queries have",
+            TestDatabase.Text(answer),
+            StringComparison.Ordinal
+        );
     }
 
-    private static Task<TestDatabase> OpenAsync(Func<SqliteOptions, SqliteOptions>? change = null) => TestDatabase.OpenAsync(
-        options => (change?.Invoke(options) ?? options) with { Inline = false, ReadersMax = 4, Time = TimeProvider.System });
+    private static Task<TestDatabase> OpenAsync(Func<SqliteOptions, SqliteOptions>? change = null) =>
+        TestDatabase.OpenAsync(options =>
+            (change?.Invoke(options) ?? options) with
+            {
+                Inline = false,
+                ReadersMax = 4,
+                Time = TimeProvider.System,
+            }
+        );
 
-    private static async Task<SqlAnswer> AskAsync(TestDatabase database, string sql, string user, string address, CancellationToken cancellation, int seconds = 600)
+    private static async Task<SqlAnswer> AskAsync(
+        TestDatabase database,
+        string sql,
+        string user,
+        string address,
+        CancellationToken cancellation,
+        int seconds = 600
+    )
     {
-        var query = new SqlQuery([new SqlStatement(sql)]) { Asker = (user, address), TimeMax = TimeSpan.FromSeconds(seconds) };
+        var query = new SqlQuery([new SqlStatement(sql)])
+        {
+            Asker = (user, address),
+            TimeMax = TimeSpan.FromSeconds(seconds),
+        };
         return SqlWire.DecodeAnswer(await database.Machine.QueryAsync(SqlWire.Encode(query), cancellation));
     }
 }

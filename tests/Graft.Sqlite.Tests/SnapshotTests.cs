@@ -11,7 +11,9 @@ public sealed class SnapshotTests
     [Theory]
     [InlineData("CREATE VIRTUAL TABLE f USING fts4(x, content='t')")]
     [InlineData("CREATE VIRTUAL TABLE f USING fts4(x, content='missing')")]
-    [InlineData("CREATE VIRTUAL TABLE f USING fts5(x, content='t'); INSERT INTO f(rowid, x) VALUES (1, 'one'); DELETE FROM t")]
+    [InlineData(
+        "CREATE VIRTUAL TABLE f USING fts5(x, content='t'); INSERT INTO f(rowid, x) VALUES (1, 'one'); DELETE FROM t"
+    )]
     public async Task AFullTextIndexThatDoesntFitItsContentIsRestoredAsync(string index)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -34,7 +36,8 @@ public sealed class SnapshotTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
             "CREATE TABLE t(a); INSERT INTO t VALUES ('{}'), (-9223372036854775808);"
-            + $"ALTER TABLE t ADD COLUMN b AS ({column})");
+                + $"ALTER TABLE t ADD COLUMN b AS ({column})"
+        );
         Assert.NotNull((await database.QueryAsync("SELECT b FROM t")).FirstFailure);
         await using TestDatabase other = await TestDatabase.OpenAsync();
 
@@ -48,7 +51,9 @@ public sealed class SnapshotTests
     {
         await using TestDatabase first = await TestDatabase.OpenAsync();
         await using TestDatabase second = await TestDatabase.OpenAsync();
-        await first.ExecuteAsync("CREATE TABLE t(id INTEGER PRIMARY KEY, r DEFAULT (random())); INSERT INTO t DEFAULT VALUES");
+        await first.ExecuteAsync(
+            "CREATE TABLE t(id INTEGER PRIMARY KEY, r DEFAULT (random())); INSERT INTO t DEFAULT VALUES"
+        );
         using IStateImage image = await first.Machine.CaptureAsync();
         UInt128 then = await first.DigestAsync();
         await first.ExecuteAsync("INSERT INTO t DEFAULT VALUES");
@@ -78,7 +83,10 @@ public sealed class SnapshotTests
         using var bytes = new MemoryStream();
         await before.WriteAsync(bytes, TestContext.Current.CancellationToken);
         Assert.NotEqual(0, bytes.Length);
-        Assert.Equal(["state-0000000000000002.db"], Directory.GetFiles(database.Directory, "*.db").Select(Path.GetFileName));
+        Assert.Equal(
+            ["state-0000000000000002.db"],
+            Directory.GetFiles(database.Directory, "*.db").Select(Path.GetFileName)
+        );
     }
 
     [Fact]
@@ -97,9 +105,16 @@ public sealed class SnapshotTests
     public async Task A_backup_omits_internal_tables_and_loads_into_another_database()
     {
         await using TestDatabase first = await TestDatabase.OpenAsync();
-        SqlAnswer made = await first.ExecuteAsync("CREATE TABLE t(id INTEGER PRIMARY KEY, b); CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO f VALUES ('hello world')");
-        Assert.Equal(["changed 0 last 0", "changed 1 last 10", "changed 1 last 1"], made.Results.Select(TestDatabase.Text));
-        await first.ExecuteAsync("INSERT INTO t(b) WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 2000) SELECT randomblob(600) FROM c");
+        SqlAnswer made = await first.ExecuteAsync(
+            "CREATE TABLE t(id INTEGER PRIMARY KEY, b); CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO f VALUES ('hello world')"
+        );
+        Assert.Equal(
+            ["changed 0 last 0", "changed 1 last 10", "changed 1 last 1"],
+            made.Results.Select(TestDatabase.Text)
+        );
+        await first.ExecuteAsync(
+            "INSERT INTO t(b) WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 2000) SELECT randomblob(600) FROM c"
+        );
         using var backup = new MemoryStream();
         await first.Machine.BackupAsync(backup, vacuum: true, TestContext.Current.CancellationToken);
         await using TestDatabase second = await TestDatabase.OpenAsync();
@@ -121,7 +136,11 @@ public sealed class SnapshotTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1)");
-        Assert.Contains("isn't a database", (await LoadAsync(database, "CREATE TABLE x(a);"u8.ToArray())).Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "isn't a database",
+            (await LoadAsync(database, "CREATE TABLE x(a);"u8.ToArray())).Refusal!.Message,
+            StringComparison.Ordinal
+        );
         byte[] image = await database.ImageAsync();
         Assert.Contains("_graft_", (await LoadAsync(database, image)).Refusal!.Message, StringComparison.Ordinal);
         using var backup = new MemoryStream();
@@ -131,24 +150,50 @@ public sealed class SnapshotTests
         Assert.Contains("damaged", (await LoadAsync(database, damaged)).Refusal!.Message, StringComparison.Ordinal);
         byte[] hash = SHA256.HashData(damaged);
         ReadOnlyMemory<byte>[] answers = await database.ApplyCommandsAsync(
-            Upload.EncodeBegin(new Upload(hash, 10, 5)), Upload.EncodePiece(hash, 5, new byte[5]), Upload.EncodeEnd(hash));
+            Upload.EncodeBegin(new Upload(hash, 10, 5)),
+            Upload.EncodePiece(hash, 5, new byte[5]),
+            Upload.EncodeEnd(hash)
+        );
         await database.CommitAsync();
-        Assert.Contains("a piece is missing at byte 0", SqlWire.DecodeAnswer(answers[2]).Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "a piece is missing at byte 0",
+            SqlWire.DecodeAnswer(answers[2]).Refusal!.Message,
+            StringComparison.Ordinal
+        );
         answers = await database.ApplyCommandsAsync(
-            Upload.EncodeBegin(new Upload(hash, 10, 2)), Upload.EncodePiece(SHA256.HashData(hash), 0, new byte[5]), Upload.EncodePiece(hash, 0, new byte[5]), Upload.EncodePiece(hash, 5, new byte[5]));
+            Upload.EncodeBegin(new Upload(hash, 10, 2)),
+            Upload.EncodePiece(SHA256.HashData(hash), 0, new byte[5]),
+            Upload.EncodePiece(hash, 0, new byte[5]),
+            Upload.EncodePiece(hash, 5, new byte[5])
+        );
         await database.CommitAsync();
-        Assert.Contains("no load of this name", SqlWire.DecodeAnswer(answers[1]).Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "no load of this name",
+            SqlWire.DecodeAnswer(answers[1]).Refusal!.Message,
+            StringComparison.Ordinal
+        );
         Assert.Null(SqlWire.DecodeAnswer(answers[2]).Refusal);
 
         // Accepting more data than announced could fill every node's disk.
         byte[] many = new byte[11];
         ReadOnlyMemory<byte>[] beyond = await database.ApplyCommandsAsync(
-            Upload.EncodeBegin(new Upload(hash, 10, 60)), Upload.EncodePiece(hash, 0, many), Upload.EncodePiece(hash, 0, many.AsSpan(0, 6)), Upload.EncodePiece(hash, 1, many.AsSpan(0, 5)));
+            Upload.EncodeBegin(new Upload(hash, 10, 60)),
+            Upload.EncodePiece(hash, 0, many),
+            Upload.EncodePiece(hash, 0, many.AsSpan(0, 6)),
+            Upload.EncodePiece(hash, 1, many.AsSpan(0, 5))
+        );
         await database.CommitAsync();
-        Assert.Equal([false, true, false, true], beyond.Select(static answer => SqlWire.DecodeAnswer(answer).Refusal is not null));
+        Assert.Equal(
+            [false, true, false, true],
+            beyond.Select(static answer => SqlWire.DecodeAnswer(answer).Refusal is not null)
+        );
 
         // The upload has expired: the third entry after its start is more than two seconds later.
-        Assert.Contains("no load of this name", SqlWire.DecodeAnswer(answers[3]).Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "no load of this name",
+            SqlWire.DecodeAnswer(answers[3]).Refusal!.Message,
+            StringComparison.Ordinal
+        );
         Assert.Equal("1", await database.RowsAsync("SELECT a FROM t"));
     }
 
@@ -186,7 +231,9 @@ public sealed class SnapshotTests
     public async Task An_uploaded_database_is_prepared_in_the_background(bool isDamaged)
     {
         await using TestDatabase source = await TestDatabase.OpenAsync();
-        await source.ExecuteAsync("CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 9000) INSERT INTO t SELECT hex(zeroblob(50)) FROM n; CREATE INDEX i ON t(a)");
+        await source.ExecuteAsync(
+            "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 9000) INSERT INTO t SELECT hex(zeroblob(50)) FROM n; CREATE INDEX i ON t(a)"
+        );
         using var backup = new MemoryStream();
         await source.Machine.BackupAsync(backup, cancellation: TestContext.Current.CancellationToken);
         byte[] bytes = backup.ToArray();
@@ -196,10 +243,20 @@ public sealed class SnapshotTests
         }
 
         await using TestDatabase inline = await TestDatabase.OpenAsync();
-        await using TestDatabase beside = await TestDatabase.OpenAsync(static options => options with { Inline = false });
+        await using TestDatabase beside = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+            }
+        );
         bool wasPrepared = false;
         string expected = TestDatabase.Text(await LoadAsync(inline, bytes));
-        string loaded = TestDatabase.Text(await LoadAsync(beside, bytes, () => wasPrepared = beside.Machine.IsPreparingLoad || Directory.GetFiles(beside.Directory, "image-*.db").Length == 1));
+        string loaded = TestDatabase.Text(
+            await LoadAsync(beside, bytes, () =>
+                wasPrepared =
+                    beside.Machine.IsPreparingLoad || Directory.GetFiles(beside.Directory, "image-*.db").Length == 1
+            )
+        );
 
         Assert.True(wasPrepared);
         Assert.Equal(expected, loaded);
@@ -224,7 +281,14 @@ public sealed class SnapshotTests
         await ExecuteAloneAsync(database, Upload.EncodeBegin(new Upload(hash, bytes.Length, 1000)));
         for (int offset = 0; offset < bytes.Length; offset += Upload.PieceBytes)
         {
-            await ExecuteAloneAsync(database, Upload.EncodePiece(hash, offset, bytes.AsSpan(offset, Math.Min(Upload.PieceBytes, bytes.Length - offset))));
+            await ExecuteAloneAsync(
+                database,
+                Upload.EncodePiece(
+                    hash,
+                    offset,
+                    bytes.AsSpan(offset, Math.Min(Upload.PieceBytes, bytes.Length - offset))
+                )
+            );
         }
 
         return hash;

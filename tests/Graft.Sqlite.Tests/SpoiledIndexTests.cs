@@ -27,8 +27,9 @@ public sealed class SpoiledIndexTests
             await using TestDatabase database = await LoadAsync(module, spoil, rules);
 
             // Run the requests in one batch, then one per batch.
-            SqlAnswer[] answers = await database.ExecuteAsync(
-                [.. requests.Append("INSERT INTO t VALUES (2)").Select(static sql => TestDatabase.Request(sql))]);
+            SqlAnswer[] answers = await database.ExecuteAsync([
+                .. requests.Append("INSERT INTO t VALUES (2)").Select(static sql => TestDatabase.Request(sql)),
+            ]);
             foreach (string sql in requests)
             {
                 answers = [await database.ExecuteAsync(sql), .. answers];
@@ -36,7 +37,8 @@ public sealed class SpoiledIndexTests
 
             Assert.Null(answers[^1].Refusal);
             Assert.All(answers[..^1], static answer =>
-                Assert.Contains("VALUES ('rebuild')", answer.Refusal?.Message, StringComparison.Ordinal));
+                Assert.Contains("VALUES ('rebuild')", answer.Refusal?.Message, StringComparison.Ordinal)
+            );
             Assert.Equal("2", await database.RowsAsync("SELECT a FROM t"));
         }
     }
@@ -58,7 +60,8 @@ public sealed class SpoiledIndexTests
     {
         byte[] file = LoadedDatabaseTests.Make(
             $"PRAGMA page_size=4096; CREATE TABLE t(a); CREATE VIRTUAL TABLE f USING {module};"
-            + $"INSERT INTO f(rowid, a) VALUES (1, 'one'); PRAGMA writable_schema=ON; {spoil}");
+                + $"INSERT INTO f(rowid, a) VALUES (1, 'one'); PRAGMA writable_schema=ON; {spoil}"
+        );
         TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
         Assert.Null((await SnapshotTests.LoadAsync(database, file)).Refusal);
         return database;

@@ -5,15 +5,24 @@ namespace Graft.Sqlite.Tests;
 /// <summary>Generates random requests, queries and results from a seed.</summary>
 internal static class SqlDraws
 {
-    private static readonly string[] Texts = ["", " ", "SELECT 1", "INSERT INTO t VALUES (?, :n)", "-- ü €\nDELETE FROM t;", "VACUUM; SELECT 2"];
+    private static readonly string[] Texts =
+    [
+        "",
+        " ",
+        "SELECT 1",
+        "INSERT INTO t VALUES (?, :n)",
+        "-- ü €\nDELETE FROM t;",
+        "VACUUM; SELECT 2",
+    ];
 
-    internal static SqlRequest Request(SeededRandom random) => new(Expecting(random, Statements(random)))
-    {
-        AllOrNothing = random.NextBelow(2) == 0,
-        BindStrictly = random.NextBelow(2) == 0,
-        StepBudget = 1000 * (1 + (long)random.NextBelow(1UL << (int)(1 + random.NextBelow(50)))),
-        AnswerBytesMax = 256 + (int)random.NextBelow((1 << 20) - 256),
-    };
+    internal static SqlRequest Request(SeededRandom random) =>
+        new(Expecting(random, Statements(random)))
+        {
+            AllOrNothing = random.NextBelow(2) == 0,
+            BindStrictly = random.NextBelow(2) == 0,
+            StepBudget = 1000 * (1 + (long)random.NextBelow(1UL << (int)(1 + random.NextBelow(50)))),
+            AnswerBytesMax = 256 + (int)random.NextBelow((1 << 20) - 256),
+        };
 
     /// <summary>Generates the command that commits a transaction.</summary>
     internal static byte[] Transaction(SeededRandom random)
@@ -33,26 +42,29 @@ internal static class SqlDraws
         DateTimeOffset time = DateTimeOffset.FromUnixTimeMilliseconds((long)random.NextBelow(1UL << 40));
         return TransactionCodec.Encode(
             new TransactionHead(time, random.NextUInt64(), (long)random.NextBelow(1 << 30), random.NextBelow(2) == 0),
-            calls);
+            calls
+        );
     }
 
-    internal static SqlQuery Query(SeededRandom random) => new(Statements(random))
-    {
-        TimeMax = TimeSpan.FromMilliseconds(1 + (long)random.NextBelow(1 << 30)),
-        RowsMax = 1 + (int)random.NextBelow(int.MaxValue),
-        AnswerBytesMax = 256 + (int)random.NextBelow(int.MaxValue - 256),
-        BindStrictly = random.NextBelow(2) == 0,
-    };
+    internal static SqlQuery Query(SeededRandom random) =>
+        new(Statements(random))
+        {
+            TimeMax = TimeSpan.FromMilliseconds(1 + (long)random.NextBelow(1 << 30)),
+            RowsMax = 1 + (int)random.NextBelow(int.MaxValue),
+            AnswerBytesMax = 256 + (int)random.NextBelow(int.MaxValue - 256),
+            BindStrictly = random.NextBelow(2) == 0,
+        };
 
-    internal static SqlValue Value(SeededRandom random, bool isParameter) => random.NextBelow(isParameter ? 6UL : 5UL) switch
-    {
-        0 => SqlValue.Null,
-        1 => SqlValue.FromInteger(unchecked((long)random.NextUInt64())),
-        2 => SqlValue.FromReal(BitConverter.UInt64BitsToDouble(random.NextUInt64())),
-        3 => SqlValue.FromText(Bytes(random)),
-        4 => SqlValue.FromBlob(Bytes(random)),
-        _ => SqlValue.Zeros((int)random.NextBelow(SqlValue.ZerosMax + 1)),
-    };
+    internal static SqlValue Value(SeededRandom random, bool isParameter) =>
+        random.NextBelow(isParameter ? 6UL : 5UL) switch
+        {
+            0 => SqlValue.Null,
+            1 => SqlValue.FromInteger(unchecked((long)random.NextUInt64())),
+            2 => SqlValue.FromReal(BitConverter.UInt64BitsToDouble(random.NextUInt64())),
+            3 => SqlValue.FromText(Bytes(random)),
+            4 => SqlValue.FromBlob(Bytes(random)),
+            _ => SqlValue.Zeros((int)random.NextBelow(SqlValue.ZerosMax + 1)),
+        };
 
     /// <summary>Encodes a random result and returns the value it must decode to.</summary>
     internal static SqlAnswer Answer(SeededRandom random, SqlAnswerWriter writer, out byte[] bytes)
@@ -119,7 +131,13 @@ internal static class SqlDraws
                 }
 
                 writer.EndRows(affected, rowId);
-                return new SqlRows(item, [.. Enumerable.Repeat(new SqlColumn("näme", "TEXT", ""), columns)], values, affected, rowId);
+                return new SqlRows(
+                    item,
+                    [.. Enumerable.Repeat(new SqlColumn("näme", "TEXT", ""), columns)],
+                    values,
+                    affected,
+                    rowId
+                );
         }
     }
 
@@ -166,7 +184,9 @@ internal static class SqlDraws
             var parameters = new List<SqlParameter>();
             for (int more = (int)random.NextBelow(4); more > 0; more--)
             {
-                parameters.Add(new SqlParameter(random.NextBelow(2) == 0 ? null : "nämé", Value(random, isParameter: true)));
+                parameters.Add(
+                    new SqlParameter(random.NextBelow(2) == 0 ? null : "nämé", Value(random, isParameter: true))
+                );
             }
 
             statements.Add(new SqlStatement(Texts[random.NextBelow((ulong)Texts.Length)], parameters));

@@ -27,7 +27,8 @@ public sealed class SqlDumpTests
             CREATE INDEX by_v ON plain(v);
             CREATE VIEW seen AS SELECT a FROM counted;
             CREATE TRIGGER copies AFTER INSERT ON keyed BEGIN INSERT INTO counted(a) VALUES (1); END;
-            """);
+            """
+        );
         Assert.Null(made.FirstFailure);
         await using TestDatabase second = await TestDatabase.OpenAsync();
 
@@ -52,7 +53,8 @@ public sealed class SqlDumpTests
             CREATE VIRTUAL TABLE words USING fts5vocab(own, row);
             CREATE VIRTUAL TABLE boxes USING rtree(id, x0, x1);
             INSERT INTO boxes VALUES (5, 1, 2);
-            """);
+            """
+        );
         Assert.Null(made.FirstFailure);
         await using TestDatabase second = await TestDatabase.OpenAsync();
 
@@ -69,13 +71,22 @@ public sealed class SqlDumpTests
     public async Task A_dump_reports_a_contentless_index_as_omitted()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        Assert.Null((await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (5); CREATE VIRTUAL TABLE f USING fts5(a, content='')")).FirstFailure);
+        Assert.Null(
+            (
+                await database.ExecuteAsync(
+                    "CREATE TABLE t(a); INSERT INTO t VALUES (5); CREATE VIRTUAL TABLE f USING fts5(a, content='')"
+                )
+            ).FirstFailure
+        );
 
         string text = await DumpAsync(database);
 
         Assert.Contains("INSERT INTO \"t\"(rowid,\"a\") VALUES(1,5);\n", text, StringComparison.Ordinal);
         Assert.Contains("\n-- left out: f is a full-text index that keeps no texts", text, StringComparison.Ordinal);
-        Assert.Equal(["state-0000000000000001.db"], Directory.GetFiles(database.Directory, "*.db").Select(Path.GetFileName));
+        Assert.Equal(
+            ["state-0000000000000001.db"],
+            Directory.GetFiles(database.Directory, "*.db").Select(Path.GetFileName)
+        );
     }
 
     [Fact]
@@ -90,7 +101,8 @@ public sealed class SqlDumpTests
             CREATE VIRTUAL TABLE unopened USING fts4(content=t);
             CREATE VIRTUAL TABLE unread USING fts5(a, content=t);
             DROP TABLE t;
-            """);
+            """
+        );
         Assert.Null(made.FirstFailure);
         await using TestDatabase second = await TestDatabase.OpenAsync();
         await using TestDatabase third = await TestDatabase.OpenAsync();
@@ -116,7 +128,9 @@ public sealed class SqlDumpTests
     public async Task A_dump_of_selected_tables_includes_their_indexes()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        await database.ExecuteAsync("CREATE TABLE a(x PRIMARY KEY) WITHOUT ROWID; CREATE TABLE b(x); CREATE INDEX of_a ON a(x); CREATE INDEX of_b ON b(x); INSERT INTO a VALUES (1); INSERT INTO b VALUES (2)");
+        await database.ExecuteAsync(
+            "CREATE TABLE a(x PRIMARY KEY) WITHOUT ROWID; CREATE TABLE b(x); CREATE INDEX of_a ON a(x); CREATE INDEX of_b ON b(x); INSERT INTO a VALUES (1); INSERT INTO b VALUES (2)"
+        );
 
         string text = await DumpAsync(database, "A");
 
@@ -130,7 +144,8 @@ public sealed class SqlDumpTests
             COMMIT;
 
             """,
-            text);
+            text
+        );
     }
 
     // Foreign key enforcement is a cluster setting, so the server interprets the first line as defer_foreign_keys.
@@ -138,6 +153,8 @@ public sealed class SqlDumpTests
     {
         using var text = new MemoryStream();
         await database.Machine.DumpAsync(text, tables, TestContext.Current.CancellationToken);
-        return Encoding.UTF8.GetString(text.ToArray()).Replace("PRAGMA foreign_keys=OFF;", "PRAGMA defer_foreign_keys=ON;", StringComparison.Ordinal);
+        return Encoding
+            .UTF8.GetString(text.ToArray())
+            .Replace("PRAGMA foreign_keys=OFF;", "PRAGMA defer_foreign_keys=ON;", StringComparison.Ordinal);
     }
 }

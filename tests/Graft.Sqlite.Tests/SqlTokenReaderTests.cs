@@ -14,16 +14,106 @@ public sealed class SqlTokenReaderTests : IDisposable
 
     private static readonly string[] Pieces =
     [
-        " ", "\t", "\v", "\n", "\f", "\r", "\uFEFF", "\u00A0", "\u0001", "\u001F", "a", "x", "X", "e", "E", "_",
-        "$", "@", ":", "::", "#", "?", "?1", "?12", "0", "1", "0x", "0xF_", "1_0", ".", "..", ".5", "1.", "1e",
-        "1e+", "1e-5", "+", "-", "--", "->", "->>", "*", "/", "/*", "*/", "/*/", "(", ")", "[", "]", "\"",
-        "\"\"", "'", "''", "`", "``", ",", "&", "~", "!", "!=", "=", "==", "<", "<=", "<>", "<<", ">", ">=",
-        ">>", "|", "||", "%", "{", "}", "\\", "^", "ü", "日", "x'", "x'0", "x'00'", "X'ab'", ":p(", "$a::b(",
-        "FROM", "window", "over", "filter", "SELECT", "with", "null",
+        " ",
+        "\t",
+        "\v",
+        "\n",
+        "\f",
+        "\r",
+        "\uFEFF",
+        "\u00A0",
+        "\u0001",
+        "\u001F",
+        "a",
+        "x",
+        "X",
+        "e",
+        "E",
+        "_",
+        "$",
+        "@",
+        ":",
+        "::",
+        "#",
+        "?",
+        "?1",
+        "?12",
+        "0",
+        "1",
+        "0x",
+        "0xF_",
+        "1_0",
+        ".",
+        "..",
+        ".5",
+        "1.",
+        "1e",
+        "1e+",
+        "1e-5",
+        "+",
+        "-",
+        "--",
+        "->",
+        "->>",
+        "*",
+        "/",
+        "/*",
+        "*/",
+        "/*/",
+        "(",
+        ")",
+        "[",
+        "]",
+        "\"",
+        "\"\"",
+        "'",
+        "''",
+        "`",
+        "``",
+        ",",
+        "&",
+        "~",
+        "!",
+        "!=",
+        "=",
+        "==",
+        "<",
+        "<=",
+        "<>",
+        "<<",
+        ">",
+        ">=",
+        ">>",
+        "|",
+        "||",
+        "%",
+        "{",
+        "}",
+        "\\",
+        "^",
+        "ü",
+        "日",
+        "x'",
+        "x'0",
+        "x'00'",
+        "X'ab'",
+        ":p(",
+        "$a::b(",
+        "FROM",
+        "window",
+        "over",
+        "filter",
+        "SELECT",
+        "with",
+        "null",
     ];
 
     private readonly SqliteConnection _sqlite = SqliteConnection.Open(
-        SqliteLibrary.Load(null), ":memory:", OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, vfs: null);
+        SqliteLibrary.Load(null),
+        ":memory:",
+        OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex,
+        vfs: null
+    );
 
     public void Dispose() => _sqlite.Dispose();
 
@@ -54,16 +144,18 @@ public sealed class SqlTokenReaderTests : IDisposable
         for (ulong seed = 1; seed <= 4_000; seed++)
         {
             var random = new SeededRandom(seed);
-            IEnumerable<string> drawn = Enumerable.Range(0, 1 + (int)random.NextBelow(12))
+            IEnumerable<string> drawn = Enumerable
+                .Range(0, 1 + (int)random.NextBelow(12))
                 .Select(_ => Pieces[random.NextBelow((ulong)Pieces.Length)]);
             byte[] sql = Encoding.UTF8.GetBytes(string.Concat(drawn));
-            for (int at = 0; at < sql.Length;)
+            for (int at = 0; at < sql.Length; )
             {
                 (string token, bool isIllegal, int end) = Ours(sql.AsSpan(at));
                 (string theirs, bool isIllegalThere) = OfSqlite(sql.AsSpan(at));
                 Assert.True(
                     (theirs, isIllegalThere) == (token, isIllegal),
-                    $"seed {seed}, {at} of {Convert.ToHexString(sql)}: SQLite reads »{theirs}«, and we »{token}«");
+                    $"seed {seed}, {at} of {Convert.ToHexString(sql)}: SQLite reads »{theirs}«, and we »{token}«"
+                );
                 at += end;
             }
         }
@@ -72,7 +164,7 @@ public sealed class SqlTokenReaderTests : IDisposable
     // Returns the first non-whitespace token, or an empty one at the end of the input.
     private static (string Token, bool IsIllegal, int End) Ours(ReadOnlySpan<byte> sql)
     {
-        for (int at = 0; at < sql.Length;)
+        for (int at = 0; at < sql.Length; )
         {
             int end = SqlTokenReader.EndOf(sql, at, out SqlTokenKind kind);
             if (kind != SqlTokenKind.Blank)
@@ -88,7 +180,8 @@ public sealed class SqlTokenReaderTests : IDisposable
 
     private (string Token, bool IsIllegal) OfSqlite(ReadOnlySpan<byte> sql)
     {
-        const string Near = "near \"", Unknown = "unrecognized token: \"";
+        const string Near = "near \"",
+            Unknown = "unrecognized token: \"";
         byte[] text = [.. Encoding.UTF8.GetBytes(Begin), .. sql, 0];
         int code = _sqlite.TryPrepare(text, keep: false, out SqliteStatement? statement, out int used);
         statement?.Dispose();

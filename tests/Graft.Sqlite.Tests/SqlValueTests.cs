@@ -14,5 +14,9 @@ public sealed class SqlValueTests
 
     [Fact]
     public void Reading_a_value_as_the_wrong_type_reports_its_actual_type() =>
-        Assert.Contains("Text", Assert.Throws<InvalidOperationException>(() => SqlValue.FromText("1").Integer).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "Text",
+            Assert.Throws<InvalidOperationException>(() => SqlValue.FromText("1").Integer).Message,
+            StringComparison.Ordinal
+        );
 }

@@ -13,33 +13,38 @@ public sealed class SqlWireFuzzTests
     private const int AllocatedPerByte = 200;
 
     [Fact]
-    public void Commands() => Fuzz(random => SqlWire.Encode(SqlDraws.Request(random)), bytes =>
-    {
-        _ = SqlCommandCodec.StandsAlone(bytes);
-        if (SqlCommandCodec.Decode(bytes) is { } request)
-        {
-            // Different encodings can decode to the same request (SQL repeated in full, a name that is not UTF-8), so
-            // compare the re-encoded form.
-            byte[] again = SqlWire.Encode(request);
-            Assert.Equal(again, SqlWire.Encode(SqlCommandCodec.Decode(again)!));
-        }
-    });
+    public void Commands() =>
+        Fuzz(
+            random => SqlWire.Encode(SqlDraws.Request(random)),
+            bytes =>
+            {
+                _ = SqlCommandCodec.StandsAlone(bytes);
+                if (SqlCommandCodec.Decode(bytes) is { } request)
+                {
+                    // Different encodings can decode to the same request (SQL repeated in full, a name that is not UTF-8), so
+                    // compare the re-encoded form.
+                    byte[] again = SqlWire.Encode(request);
+                    Assert.Equal(again, SqlWire.Encode(SqlCommandCodec.Decode(again)!));
+                }
+            }
+        );
 
     [Fact]
     public void Transactions() => Fuzz(SqlDraws.Transaction, bytes =>
-    {
-        _ = SqlCommandCodec.StandsAlone(bytes);
-        _ = SqlWire.StepBudgetOf(bytes, out _);
-        if (SqlCommandCodec.ReadKind(bytes, out ReadOnlyMemory<byte> body) == SqlCommandKind.Transaction)
         {
-            TransactionCall[] calls = TransactionCodec.Read(body, out TransactionHead head);
-            byte[] again = TransactionCodec.Encode(head, calls);
-            Assert.Equal(again, TransactionCodec.Encode(head, TransactionCodec.Read(again.AsMemory(2), out _)));
-        }
-    });
+            _ = SqlCommandCodec.StandsAlone(bytes);
+            _ = SqlWire.StepBudgetOf(bytes, out _);
+            if (SqlCommandCodec.ReadKind(bytes, out ReadOnlyMemory<byte> body) == SqlCommandKind.Transaction)
+            {
+                TransactionCall[] calls = TransactionCodec.Read(body, out TransactionHead head);
+                byte[] again = TransactionCodec.Encode(head, calls);
+                Assert.Equal(again, TransactionCodec.Encode(head, TransactionCodec.Read(again.AsMemory(2), out _)));
+            }
+        });
 
     [Fact]
-    public void Queries() => Fuzz(random => SqlWire.Encode(SqlDraws.Query(random)), bytes => _ = SqlQueryCodec.Decode(bytes));
+    public void Queries() =>
+        Fuzz(random => SqlWire.Encode(SqlDraws.Query(random)), bytes => _ = SqlQueryCodec.Decode(bytes));
 
     [Fact]
     public void Answers()
@@ -51,7 +56,8 @@ public sealed class SqlWireFuzzTests
                 SqlDraws.Answer(random, writer, out byte[] bytes);
                 return bytes;
             },
-            bytes => _ = SqlWire.DecodeAnswer(bytes));
+            bytes => _ = SqlWire.DecodeAnswer(bytes)
+        );
     }
 
     [Fact]
@@ -86,7 +92,9 @@ public sealed class SqlWireFuzzTests
     [InlineData("0112", "kind 18")]
     public void A_malformed_command_names_the_invalid_field(string command, string what)
     {
-        SqlFormatException refused = Assert.Throws<SqlFormatException>(() => SqlCommandCodec.Decode(Convert.FromHexString(command)));
+        SqlFormatException refused = Assert.Throws<SqlFormatException>(() =>
+            SqlCommandCodec.Decode(Convert.FromHexString(command))
+        );
 
         Assert.Contains(what, refused.Message, StringComparison.Ordinal);
         Assert.Equal(what is "version 2" or "kind 18", refused.IsUnknown);
@@ -111,15 +119,17 @@ public sealed class SqlWireFuzzTests
             {
                 read(bytes);
             }
-            catch (SqlFormatException)
-            {
-            }
+            catch (SqlFormatException) { }
             catch (Exception exception)
             {
                 throw new InvalidOperationException($"seed {seed}: {exception.Message}", exception);
             }
 
-            Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, AllocatedFlat + ((long)bytes.Length * AllocatedPerByte));
+            Assert.InRange(
+                GC.GetAllocatedBytesForCurrentThread() - before,
+                0,
+                AllocatedFlat + ((long)bytes.Length * AllocatedPerByte)
+            );
         }
     }
 

@@ -40,16 +40,22 @@ public sealed class SqlWireTests
         {
             SqlStatement[] strings = [.. texts.Select(text => new SqlStatement(text, parameters))];
             SqlStatement[] bytes =
-                [.. texts.Select(text => SqlStatement.FromUtf8(Encoding.UTF8.GetBytes(text), parameters))];
+            [
+                .. texts.Select(text => SqlStatement.FromUtf8(Encoding.UTF8.GetBytes(text), parameters)),
+            ];
             Assert.Equal(
                 SqlWire.Encode(new SqlRequest(strings) { User = user }),
-                SqlWire.Encode(new SqlRequest(bytes) { User = user }));
+                SqlWire.Encode(new SqlRequest(bytes) { User = user })
+            );
             Assert.Equal(
                 SqlWire.Encode(new SqlQuery(strings) { User = user }),
-                SqlWire.Encode(new SqlQuery(bytes) { User = user }));
+                SqlWire.Encode(new SqlQuery(bytes) { User = user })
+            );
             Assert.Equal(strings, bytes);
             Assert.Equal(
-                strings.Select(static each => each.GetHashCode()), bytes.Select(static each => each.GetHashCode()));
+                strings.Select(static each => each.GetHashCode()),
+                bytes.Select(static each => each.GetHashCode())
+            );
         }
     }
 
@@ -59,13 +65,18 @@ public sealed class SqlWireTests
         SqlStatement changed = SqlStatement.FromUtf8("SELECT 1"u8.ToArray()) with { Sql = "SELECT 2" };
 
         Assert.Equal(
-            SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT 2")])), SqlWire.Encode(new SqlQuery([changed])));
+            SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT 2")])),
+            SqlWire.Encode(new SqlQuery([changed]))
+        );
     }
 
     [Fact]
     public void A_request_is_read_as_it_was_written()
     {
-        SqlParameter[] parameters = [.. Values.Select((value, i) => new SqlParameter(i % 2 == 0 ? null : $"n{i}", value))];
+        SqlParameter[] parameters =
+        [
+            .. Values.Select((value, i) => new SqlParameter(i % 2 == 0 ? null : $"n{i}", value)),
+        ];
         var request = new SqlRequest([new("INSERT", parameters), new("INSERT", []), new("DELETE")])
         {
             AllOrNothing = true,
@@ -87,20 +98,44 @@ public sealed class SqlWireTests
     [Fact]
     public void The_command_layout_matches_the_documentation()
     {
-        var request = new SqlRequest([new("A", [new("n", SqlValue.FromInteger(2)), new(null, SqlValue.Zeros(200))]), new("A")])
+        var request = new SqlRequest([
+            new("A", [new("n", SqlValue.FromInteger(2)), new(null, SqlValue.Zeros(200))]),
+            new("A"),
+        ])
         {
             BindStrictly = true,
             StepBudget = 300_000,
             AnswerBytesMax = 256,
         };
 
-        Assert.Equal("0101" + "02" + "ac02" + "8002" + "02" + "0141" + "02" + "016e" + "010200000000000000" + "00" + "05c801" + "00" + "00", Hex(SqlWire.Encode(request)));
+        Assert.Equal(
+            "0101"
+                + "02"
+                + "ac02"
+                + "8002"
+                + "02"
+                + "0141"
+                + "02"
+                + "016e"
+                + "010200000000000000"
+                + "00"
+                + "05c801"
+                + "00"
+                + "00",
+            Hex(SqlWire.Encode(request))
+        );
     }
 
     [Fact]
     public void The_query_layout_matches_the_documentation()
     {
-        var query = new SqlQuery([new("A")]) { TimeMax = TimeSpan.FromTicks(1), RowsMax = 3, AnswerBytesMax = 256, BindStrictly = true };
+        var query = new SqlQuery([new("A")])
+        {
+            TimeMax = TimeSpan.FromTicks(1),
+            RowsMax = 3,
+            AnswerBytesMax = 256,
+            BindStrictly = true,
+        };
 
         Assert.Equal("0101" + "02" + "01" + "03" + "8002" + "01" + "0141" + "00", Hex(SqlWire.Encode(query)));
     }
@@ -119,11 +154,27 @@ public sealed class SqlWireTests
         writer.WriteFailure(3, 19, "no"u8);
 
         Assert.Equal(
-            "0100" + "8802" + "03"
-            + "0101" + "01" + "0163" + "0154" + "0174" + "c801" + "0500000000000000" + "02" + "030178" + "00"
-            + "0200" + "01" + "0600000000000000"
-            + "0302" + "13" + "026e6f",
-            Hex(writer.End(264)));
+            "0100"
+                + "8802"
+                + "03"
+                + "0101"
+                + "01"
+                + "0163"
+                + "0154"
+                + "0174"
+                + "c801"
+                + "0500000000000000"
+                + "02"
+                + "030178"
+                + "00"
+                + "0200"
+                + "01"
+                + "0600000000000000"
+                + "0302"
+                + "13"
+                + "026e6f",
+            Hex(writer.End(264))
+        );
         Assert.Equal("0101" + "13" + "026e6f" + "07" + "00", Hex(writer.Refuse(7, 19, "no"u8)));
     }
 
@@ -148,7 +199,9 @@ public sealed class SqlWireTests
     [Fact]
     public void An_empty_text_is_not_taken_for_the_one_before()
     {
-        SqlRequest again = SqlCommandCodec.Decode(SqlWire.Encode(new SqlRequest([new(""), new("A"), new(""), new("A")])))!;
+        SqlRequest again = SqlCommandCodec.Decode(
+            SqlWire.Encode(new SqlRequest([new(""), new("A"), new(""), new("A")]))
+        )!;
 
         Assert.Equal(["", "A", " ", "A"], again.Statements.Select(each => each.Sql));
     }
@@ -177,7 +230,10 @@ public sealed class SqlWireTests
     [InlineData("INSERT INTO t VALUES ('rollbac')", false)]
     public void A_text_with_the_word_rollback_stands_alone(string sql, bool standsAlone)
     {
-        Assert.Equal(standsAlone, SqlCommandCodec.StandsAlone(SqlWire.Encode(new SqlRequest([new("SELECT 1"), new(sql)]))));
+        Assert.Equal(
+            standsAlone,
+            SqlCommandCodec.StandsAlone(SqlWire.Encode(new SqlRequest([new("SELECT 1"), new(sql)])))
+        );
     }
 
     [Theory]
@@ -225,8 +281,15 @@ public sealed class SqlWireTests
         Assert.Throws<ArgumentOutOfRangeException>(() => SqlWire.Encode(new SqlQuery([]) { TimeMax = TimeSpan.Zero }));
         Assert.Throws<ArgumentOutOfRangeException>(() => SqlWire.Encode(new SqlQuery([]) { RowsMax = 0 }));
         Assert.Throws<ArgumentOutOfRangeException>(() => SqlWire.Encode(new SqlQuery([]) { AnswerBytesMax = 255 }));
-        Assert.Equal(TimeSpan.MaxValue.Ticks / 10_000, SqlQueryCodec.Decode(SqlWire.Encode(new SqlQuery([]) { TimeMax = TimeSpan.MaxValue })).TimeMax.Ticks / 10_000);
-        Assert.Equal(SqlRequest.StepBudgetMax, SqlCommandCodec.Decode(SqlWire.Encode(new SqlRequest([]) { StepBudget = long.MaxValue }))!.StepBudget);
+        Assert.Equal(
+            TimeSpan.MaxValue.Ticks / 10_000,
+            SqlQueryCodec.Decode(SqlWire.Encode(new SqlQuery([]) { TimeMax = TimeSpan.MaxValue })).TimeMax.Ticks
+                / 10_000
+        );
+        Assert.Equal(
+            SqlRequest.StepBudgetMax,
+            SqlCommandCodec.Decode(SqlWire.Encode(new SqlRequest([]) { StepBudget = long.MaxValue }))!.StepBudget
+        );
     }
 
     [Fact]
@@ -258,7 +321,10 @@ public sealed class SqlWireTests
         writer.WriteFailure(1, 18, "too big"u8);
 
         Assert.False(writer.IsOverLimit);
-        AssertEqual(new SqlAnswer([new SqlChange(0, 1, 1), new SqlFailure(1, 18, "too big")], 3, null), SqlWire.DecodeAnswer(writer.End(3)));
+        AssertEqual(
+            new SqlAnswer([new SqlChange(0, 1, 1), new SqlFailure(1, 18, "too big")], 3, null),
+            SqlWire.DecodeAnswer(writer.End(3))
+        );
     }
 
     [Fact]
@@ -280,7 +346,11 @@ public sealed class SqlWireTests
 
             writer.RollBack(last);
             Assert.InRange(writer.End(long.MaxValue).Length, 1, limit);
-            Assert.InRange(writer.Refuse(long.MaxValue, int.MaxValue, Encoding.UTF8.GetBytes(new string('€', 1000))).Length, limit - 40, limit);
+            Assert.InRange(
+                writer.Refuse(long.MaxValue, int.MaxValue, Encoding.UTF8.GetBytes(new string('€', 1000))).Length,
+                limit - 40,
+                limit
+            );
         }
     }
 
@@ -291,7 +361,9 @@ public sealed class SqlWireTests
         for (int shift = 0; shift < 4; shift++)
         {
             writer.Begin(256);
-            byte[] message = Encoding.UTF8.GetBytes(new string('a', shift) + string.Concat(Enumerable.Repeat("𝄞", 100)));
+            byte[] message = Encoding.UTF8.GetBytes(
+                new string('a', shift) + string.Concat(Enumerable.Repeat("𝄞", 100))
+            );
 
             Assert.DoesNotContain('\uFFFD', SqlWire.DecodeAnswer(writer.Refuse(1, 1, message)).Refusal!.Message);
         }
@@ -301,7 +373,9 @@ public sealed class SqlWireTests
     public void Reading_a_command_does_not_allocate_per_item()
     {
         SqlParameter[] parameters = [.. Values.Select(value => new SqlParameter("name", value))];
-        byte[] command = SqlWire.Encode(new SqlRequest([.. Enumerable.Range(0, 100).Select(i => new SqlStatement($"INSERT {i % 3}", parameters))]));
+        byte[] command = SqlWire.Encode(
+            new SqlRequest([.. Enumerable.Range(0, 100).Select(i => new SqlStatement($"INSERT {i % 3}", parameters))])
+        );
 
         long least = long.MaxValue;
         for (int round = 0; round < 10; round++)
@@ -347,7 +421,9 @@ public sealed class SqlWireTests
 
             SqlRows others = Assert.IsType<SqlRows>(other);
             Assert.Equal(
-                (rows.Item, rows.Count, rows.RowsAffected, rows.LastRowId), (others.Item, others.Count, others.RowsAffected, others.LastRowId));
+                (rows.Item, rows.Count, rows.RowsAffected, rows.LastRowId),
+                (others.Item, others.Count, others.RowsAffected, others.LastRowId)
+            );
             Assert.Equal(rows.Columns, others.Columns);
             for (int i = 0; i < rows.Count; i++)
             {
@@ -361,11 +437,20 @@ public sealed class SqlWireTests
     [Fact]
     public void The_sql_text_is_available_only_for_a_single_statement_without_parameters()
     {
-        Assert.Equal("any ; text", SqlWire.TextOfCommand(SqlWire.Encode(new SqlRequest([new SqlStatement("any ; text")]))));
+        Assert.Equal(
+            "any ; text",
+            SqlWire.TextOfCommand(SqlWire.Encode(new SqlRequest([new SqlStatement("any ; text")])))
+        );
         Assert.Equal("any ; text", SqlWire.TextOfQuery(SqlWire.Encode(new SqlQuery([new SqlStatement("any ; text")]))));
 
-        Assert.Null(SqlWire.TextOfCommand(SqlWire.Encode(new SqlRequest([new SqlStatement("a"), new SqlStatement("b")]))));
-        Assert.Null(SqlWire.TextOfCommand(SqlWire.Encode(new SqlRequest([new SqlStatement("a", [new SqlParameter("x", SqlValue.Null)])]))));
+        Assert.Null(
+            SqlWire.TextOfCommand(SqlWire.Encode(new SqlRequest([new SqlStatement("a"), new SqlStatement("b")])))
+        );
+        Assert.Null(
+            SqlWire.TextOfCommand(
+                SqlWire.Encode(new SqlRequest([new SqlStatement("a", [new SqlParameter("x", SqlValue.Null)])]))
+            )
+        );
         Assert.Null(SqlWire.TextOfCommand("a"u8.ToArray()));
         Assert.Null(SqlWire.TextOfQuery(SqlWire.EncodeAccountsQuery()));
         Assert.Null(SqlWire.TextOfQuery(default));

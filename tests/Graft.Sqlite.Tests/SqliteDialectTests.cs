@@ -6,7 +6,17 @@ public sealed class SqliteDialectTests
     private const string Documents =
         "CREATE VIRTUAL TABLE docs USING fts5(title, body); INSERT INTO docs VALUES ('one', 'the sea is calm'), ('two', 'a sea of sand'); CREATE TABLE note(a TEXT, found); INSERT INTO note VALUES ('x', 1)";
 
-    private static readonly string[] Settings = ["auto_vacuum", "busy_timeout", "cache_size", "encoding", "journal_mode", "recursive_triggers", "synchronous", "temp_store"];
+    private static readonly string[] Settings =
+    [
+        "auto_vacuum",
+        "busy_timeout",
+        "cache_size",
+        "encoding",
+        "journal_mode",
+        "recursive_triggers",
+        "synchronous",
+        "temp_store",
+    ];
 
     [Fact]
     public async Task Views_and_triggers_call_functions_of_full_text_indexes()
@@ -19,7 +29,8 @@ public sealed class SqliteDialectTests
             "INSERT INTO note(a) VALUES ('sand')",
             "SELECT found FROM note WHERE a='sand'",
             "CREATE VIRTUAL TABLE old USING fts4(body); INSERT INTO old VALUES ('the sea'); CREATE VIEW places AS SELECT offsets(old), snippet(old, '[', ']'), length(matchinfo(old)) FROM old WHERE old MATCH 'sea'",
-            "SELECT * FROM places");
+            "SELECT * FROM places"
+        );
         Assert.Equal("'the [sea] is calm'|'the <sea>…'|1\n'a [sea] of sand'|'a <sea>…'|1", answers[2]);
         Assert.Equal("'a sea of *sand*'", answers[5]);
         Assert.Equal("'0 0 4 3'|'the [sea]'|20", answers[7]);
@@ -29,7 +40,10 @@ public sealed class SqliteDialectTests
     public async Task A_view_can_read_pragma_table_info()
     {
         string[] answers = await Agreement.OfAsync(
-            Documents, "CREATE VIEW shape AS SELECT m.name AS t, i.name AS c FROM sqlite_master m, pragma_table_info(m.name) i WHERE m.name='note'", "SELECT * FROM shape");
+            Documents,
+            "CREATE VIEW shape AS SELECT m.name AS t, i.name AS c FROM sqlite_master m, pragma_table_info(m.name) i WHERE m.name='note'",
+            "SELECT * FROM shape"
+        );
         Assert.Equal("'note'|'a'\n'note'|'found'", answers[2]);
     }
 
@@ -39,7 +53,8 @@ public sealed class SqliteDialectTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(Documents);
         await database.ExecuteAsync(
-            "CREATE VIEW hits AS SELECT highlight(docs, 1, '[', ']') AS line FROM docs WHERE docs MATCH 'calm'; CREATE VIEW shape AS SELECT name FROM pragma_table_info('note')");
+            "CREATE VIEW hits AS SELECT highlight(docs, 1, '[', ']') AS line FROM docs WHERE docs MATCH 'calm'; CREATE VIEW shape AS SELECT name FROM pragma_table_info('note')"
+        );
         Assert.Equal("'the sea is [calm]'", await database.RowsAsync("SELECT line FROM hits"));
         Assert.Equal("'a'\n'found'", await database.RowsAsync("SELECT name FROM shape"));
     }
@@ -49,12 +64,30 @@ public sealed class SqliteDialectTests
     public async Task A_function_that_writes_stays_refused_in_views_and_triggers()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        await database.ExecuteAsync("CREATE TABLE t(a); CREATE VIRTUAL TABLE old USING fts4(body); INSERT INTO old VALUES ('sea')");
-        await database.ExecuteAsync("CREATE VIEW v AS SELECT optimize(old) FROM old; CREATE TABLE u(a); CREATE TRIGGER r AFTER INSERT ON u BEGIN INSERT INTO t SELECT optimize(old) FROM old; END");
+        await database.ExecuteAsync(
+            "CREATE TABLE t(a); CREATE VIRTUAL TABLE old USING fts4(body); INSERT INTO old VALUES ('sea')"
+        );
+        await database.ExecuteAsync(
+            "CREATE VIEW v AS SELECT optimize(old) FROM old; CREATE TABLE u(a); CREATE TRIGGER r AFTER INSERT ON u BEGIN INSERT INTO t SELECT optimize(old) FROM old; END"
+        );
 
-        Assert.Contains("unsafe use of optimize()", (await database.ExecuteAsync("INSERT INTO t SELECT * FROM v")).FirstFailure?.Message, StringComparison.Ordinal);
-        Assert.Contains("unsafe use of optimize()", (await database.ExecuteAsync("INSERT INTO u VALUES (1)")).FirstFailure?.Message, StringComparison.Ordinal);
-        Assert.Contains("unsafe use of load_extension()", (await database.ExecuteAsync("CREATE VIEW w AS SELECT load_extension('x'); INSERT INTO t SELECT * FROM w")).FirstFailure?.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "unsafe use of optimize()",
+            (await database.ExecuteAsync("INSERT INTO t SELECT * FROM v")).FirstFailure?.Message,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "unsafe use of optimize()",
+            (await database.ExecuteAsync("INSERT INTO u VALUES (1)")).FirstFailure?.Message,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "unsafe use of load_extension()",
+            (await database.ExecuteAsync("CREATE VIEW w AS SELECT load_extension('x'); INSERT INTO t SELECT * FROM w"))
+                .FirstFailure
+                ?.Message,
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
@@ -68,11 +101,16 @@ public sealed class SqliteDialectTests
     public async Task Json_from_an_expression_that_has_an_index_is_json(string expression)
     {
         string query = $"SELECT json_array({expression}) FROM t INDEXED BY i ORDER BY {expression}";
-        string[] answers = await Agreement.OfAsync($"CREATE TABLE t(j); INSERT INTO t VALUES ('{{\"a\":1}}'); CREATE INDEX i ON t({expression})", query);
+        string[] answers = await Agreement.OfAsync(
+            $"CREATE TABLE t(j); INSERT INTO t VALUES ('{{\"a\":1}}'); CREATE INDEX i ON t({expression})",
+            query
+        );
         Assert.StartsWith("'[{\"a\":1", answers[1], StringComparison.Ordinal);
 
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        await database.ExecuteAsync($"CREATE TABLE t(j); INSERT INTO t VALUES ('{{\"a\":1}}'); CREATE INDEX i ON t({expression})");
+        await database.ExecuteAsync(
+            $"CREATE TABLE t(j); INSERT INTO t VALUES ('{{\"a\":1}}'); CREATE INDEX i ON t({expression})"
+        );
         Assert.Equal(answers[1], await database.RowsAsync(query));
     }
 
@@ -132,12 +170,20 @@ public sealed class SqliteDialectTests
     [Fact]
     public async Task Legacy_alter_table_holds_for_the_rest_of_the_request()
     {
-        const string Schema = "CREATE TABLE a(id INTEGER PRIMARY KEY); CREATE TABLE b(a REFERENCES a(id)); CREATE VIEW v AS SELECT id FROM a";
+        const string Schema =
+            "CREATE TABLE a(id INTEGER PRIMARY KEY); CREATE TABLE b(a REFERENCES a(id)); CREATE VIEW v AS SELECT id FROM a";
         const string Renamed = "SELECT sql FROM sqlite_master WHERE name='v'";
         string[] answers = await Agreement.OfAsync(
-            [TestDatabase.Request(Schema), TestDatabase.Request("PRAGMA legacy_alter_table=ON; ALTER TABLE a RENAME TO c"), TestDatabase.Request(Renamed),
-                TestDatabase.Request("PRAGMA legacy_alter_table=ON; ALTER TABLE c RENAME TO a"), TestDatabase.Request("ALTER TABLE a RENAME TO d"), TestDatabase.Request(Renamed)],
-            likePlain: false);
+            [
+                TestDatabase.Request(Schema),
+                TestDatabase.Request("PRAGMA legacy_alter_table=ON; ALTER TABLE a RENAME TO c"),
+                TestDatabase.Request(Renamed),
+                TestDatabase.Request("PRAGMA legacy_alter_table=ON; ALTER TABLE c RENAME TO a"),
+                TestDatabase.Request("ALTER TABLE a RENAME TO d"),
+                TestDatabase.Request(Renamed),
+            ],
+            likePlain: false
+        );
         Assert.Equal("'CREATE VIEW v AS SELECT id FROM a'", answers[2]);
         Assert.Equal("'CREATE VIEW v AS SELECT id FROM \"d\"'", answers[5]);
     }
@@ -150,16 +196,36 @@ public sealed class SqliteDialectTests
         const string Count = "SELECT count(*) FROM sqlite_master WHERE name='sqlite_stat1'";
         string[] answers = await Agreement.OfAsync(
             "CREATE TABLE t(a, b); CREATE INDEX i ON t(a); CREATE INDEX j ON t(b); WITH n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 200) INSERT INTO t SELECT i*7%200, i%4 FROM n",
-            "ANALYZE", Rows, Count, "DROP TABLE sqlite_stat1", Rows, Count, $"ANALYZE; DROP TABLE sqlite_stat1; {Rows}", Rows, "ANALYZE", Count);
+            "ANALYZE",
+            Rows,
+            Count,
+            "DROP TABLE sqlite_stat1",
+            Rows,
+            Count,
+            $"ANALYZE; DROP TABLE sqlite_stat1; {Rows}",
+            Rows,
+            "ANALYZE",
+            Count
+        );
         Assert.Equal(["1", "0", "1"], [answers[3], answers[6], answers[10]]);
 
-        await using TestDatabase old = await TestDatabase.OpenAsync(static options => options with { Rules = SqlRules.First });
-        Assert.Equal(Refusals.Statistics, (await old.ExecuteAsync("CREATE TABLE t(a); ANALYZE; DROP TABLE sqlite_stat1")).FirstFailure?.Message);
+        await using TestDatabase old = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
+        Assert.Equal(
+            Refusals.Statistics,
+            (await old.ExecuteAsync("CREATE TABLE t(a); ANALYZE; DROP TABLE sqlite_stat1")).FirstFailure?.Message
+        );
     }
 
     private static async Task<string> SettingsAsync(TestDatabase database)
     {
-        SqlAnswer answer = await database.ExecuteAsync(string.Join("; ", Settings.Select(static name => $"PRAGMA {name}")));
+        SqlAnswer answer = await database.ExecuteAsync(
+            string.Join("; ", Settings.Select(static name => $"PRAGMA {name}"))
+        );
         Assert.Null(answer.FirstFailure);
         return TestDatabase.Text(answer);
     }

@@ -5,7 +5,8 @@ namespace Graft.Sqlite.Tests;
 
 public sealed class StreamTests
 {
-    private const string Numbers = "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) SELECT i, 'row ' || i AS t FROM c";
+    private const string Numbers =
+        "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) SELECT i, 'row ' || i AS t FROM c";
 
     [Theory]
     [InlineData(true)]
@@ -13,13 +14,22 @@ public sealed class StreamTests
     public async Task The_chunks_add_up_to_the_full_result(bool inline)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Inline = inline });
-        var query = new SqlQuery([TestDatabase.Statement("SELECT 7"), TestDatabase.Statement($"{Numbers} LIMIT 50000; SELECT 8"), TestDatabase.Statement("SELECT * FROM missing")]);
+        var query = new SqlQuery([
+            TestDatabase.Statement("SELECT 7"),
+            TestDatabase.Statement($"{Numbers} LIMIT 50000; SELECT 8"),
+            TestDatabase.Statement("SELECT * FROM missing"),
+        ]);
 
         List<SqlAnswer> pieces = await TakeAsync(database, query);
 
         Assert.True(pieces.Count > 5, $"{pieces.Count} pieces");
-        Assert.Equal(TestDatabase.Text(await database.QueryAsync(query)), string.Join('\n', pieces.Select(TestDatabase.Text)));
-        Assert.All(pieces[1..], static piece => Assert.Equal(["i", "t"], ((SqlRows)piece.Results[0]).Columns.Select(static column => column.Name)));
+        Assert.Equal(
+            TestDatabase.Text(await database.QueryAsync(query)),
+            string.Join('\n', pieces.Select(TestDatabase.Text))
+        );
+        Assert.All(pieces[1..], static piece =>
+            Assert.Equal(["i", "t"], ((SqlRows)piece.Results[0]).Columns.Select(static column => column.Name))
+        );
     }
 
     [Theory]
@@ -29,7 +39,10 @@ public sealed class StreamTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
 
-        List<SqlAnswer> pieces = await TakeAsync(database, new SqlQuery([TestDatabase.Statement(Numbers)]) { RowsMax = rowsMax, AnswerBytesMax = bytesMax });
+        List<SqlAnswer> pieces = await TakeAsync(
+            database,
+            new SqlQuery([TestDatabase.Statement(Numbers)]) { RowsMax = rowsMax, AnswerBytesMax = bytesMax }
+        );
 
         Assert.StartsWith(refusal, pieces[^1].Refusal?.Message, StringComparison.Ordinal);
         Assert.All(pieces[..^1], static piece => Assert.Null(piece.Refusal));
@@ -40,8 +53,19 @@ public sealed class StreamTests
     [Fact]
     public async Task An_endless_stream_applies_backpressure_and_ends_with_its_consumer()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Inline = false, ReadersMax = 1 });
-        var query = new SqlQuery([TestDatabase.Statement(Numbers)]) { RowsMax = int.MaxValue, AnswerBytesMax = int.MaxValue, TimeMax = TimeSpan.FromDays(1) };
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+                ReadersMax = 1,
+            }
+        );
+        var query = new SqlQuery([TestDatabase.Statement(Numbers)])
+        {
+            RowsMax = int.MaxValue,
+            AnswerBytesMax = int.MaxValue,
+            TimeMax = TimeSpan.FromDays(1),
+        };
         await foreach (SqlAnswer piece in database.Machine.StreamAsync(query, TestContext.Current.CancellationToken))
         {
             Assert.Equal(1, ((SqlRows)piece.Results[0])[0][0].Integer);
@@ -55,9 +79,29 @@ public sealed class StreamTests
     [Fact]
     public async Task Slow_stream_consumers_do_not_block_queries()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options => options with { Inline = false, ReadersMax = 4 });
-        var query = new SqlQuery([TestDatabase.Statement(Numbers)]) { RowsMax = int.MaxValue, AnswerBytesMax = int.MaxValue, TimeMax = TimeSpan.FromDays(1) };
-        IAsyncEnumerator<SqlAnswer>[] streams = [.. Enumerable.Range(0, 4).Select(_ => database.Machine.StreamAsync(query, TestContext.Current.CancellationToken).GetAsyncEnumerator(TestContext.Current.CancellationToken))];
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+                ReadersMax = 4,
+            }
+        );
+        var query = new SqlQuery([TestDatabase.Statement(Numbers)])
+        {
+            RowsMax = int.MaxValue,
+            AnswerBytesMax = int.MaxValue,
+            TimeMax = TimeSpan.FromDays(1),
+        };
+        IAsyncEnumerator<SqlAnswer>[] streams =
+        [
+            .. Enumerable
+                .Range(0, 4)
+                .Select(_ =>
+                    database
+                        .Machine.StreamAsync(query, TestContext.Current.CancellationToken)
+                        .GetAsyncEnumerator(TestContext.Current.CancellationToken)
+                ),
+        ];
         Task<bool>[] begun = [.. streams.Select(static stream => stream.MoveNextAsync().AsTask())];
         await begun[0];
         await begun[1];
@@ -75,8 +119,14 @@ public sealed class StreamTests
     [Fact]
     public async Task A_slow_consumer_of_a_large_result_does_not_hold_a_reader()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { Inline = false, ReadersMax = 1, Time = new HastyClock() });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Inline = false,
+                ReadersMax = 1,
+                Time = new HastyClock(),
+            }
+        );
         var query = new SqlQuery([TestDatabase.Statement($"{Numbers} LIMIT 100000")])
         {
             RowsMax = int.MaxValue,
@@ -84,8 +134,9 @@ public sealed class StreamTests
             TimeMax = TimeSpan.FromDays(1),
         };
         CancellationToken cancellation = TestContext.Current.CancellationToken;
-        await using IAsyncEnumerator<SqlAnswer> pieces =
-            database.Machine.StreamAsync(query, cancellation).GetAsyncEnumerator(cancellation);
+        await using IAsyncEnumerator<SqlAnswer> pieces = database
+            .Machine.StreamAsync(query, cancellation)
+            .GetAsyncEnumerator(cancellation);
         Assert.True(await pieces.MoveNextAsync());
 
         // The only reader is free, because the rest of the result was spooled to disk.
@@ -126,8 +177,9 @@ public sealed class StreamTests
         var old = new ReaderPool(() => throw new NotSupportedException(), 1, TimeProvider.System, watches: false);
         old.Retire(next);
 
-        SqliteException thrown = await Assert.ThrowsAsync<SqliteException>(
-            async () => await old.TakeAsync(default, isStream: true, TestContext.Current.CancellationToken));
+        SqliteException thrown = await Assert.ThrowsAsync<SqliteException>(async () =>
+            await old.TakeAsync(default, isStream: true, TestContext.Current.CancellationToken)
+        );
 
         Assert.Same(opened, thrown);
     }

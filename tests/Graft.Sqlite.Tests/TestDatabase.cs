@@ -32,10 +32,20 @@ internal sealed class TestDatabase : IAsyncDisposable
     internal static string NewRoot() =>
         Path.Combine(Path.GetTempPath(), $"graft-sqlite-{Environment.ProcessId}-{Interlocked.Increment(ref _made)}");
 
-    internal static async Task<TestDatabase> OpenAsync(Func<SqliteOptions, SqliteOptions>? change = null, bool agrees = true, string? root = null)
+    internal static async Task<TestDatabase> OpenAsync(
+        Func<SqliteOptions, SqliteOptions>? change = null,
+        bool agrees = true,
+        string? root = null
+    )
     {
         root ??= NewRoot();
-        var options = new SqliteOptions { Directory = root, Inline = true, Time = new Graft.Tests.Support.VirtualTime(), DigestBytesPerSecond = long.MaxValue };
+        var options = new SqliteOptions
+        {
+            Directory = root,
+            Inline = true,
+            Time = new Graft.Tests.Support.VirtualTime(),
+            DigestBytesPerSecond = long.MaxValue,
+        };
         var made = new TestDatabase(root, change?.Invoke(options) ?? options, agrees);
         await made.OpenMachineAsync();
         return made;
@@ -68,11 +78,18 @@ internal sealed class TestDatabase : IAsyncDisposable
     }
 
     /// <summary>Applies and commits one SQL string in its own batch.</summary>
-    internal async Task<SqlAnswer> ExecuteAsync(string sql, params SqlValue[] values) => (await ExecuteAsync(Request(sql, values)))[0];
+    internal async Task<SqlAnswer> ExecuteAsync(string sql, params SqlValue[] values) =>
+        (await ExecuteAsync(Request(sql, values)))[0];
 
     /// <summary>Applies requests without committing.</summary>
     internal async Task<SqlAnswer[]> ApplyAsync(params SqlRequest[] requests) =>
-        [.. (await ApplyCommandsAsync([.. requests.Select(static request => (ReadOnlyMemory<byte>)SqlWire.Encode(request))])).Select(static answer => SqlWire.DecodeAnswer(answer))];
+        [
+            .. (
+                await ApplyCommandsAsync([
+                    .. requests.Select(static request => (ReadOnlyMemory<byte>)SqlWire.Encode(request)),
+                ])
+            ).Select(static answer => SqlWire.DecodeAnswer(answer)),
+        ];
 
     internal async Task<ReadOnlyMemory<byte>[]> ApplyCommandsAsync(params ReadOnlyMemory<byte>[] commands)
     {
@@ -128,7 +145,9 @@ internal sealed class TestDatabase : IAsyncDisposable
     {
         await Machine.RestoreAsync(new MemoryStream(image));
         Index = index;
-        await Machine.CommitAsync(new StateCommit(new EntryId(new Term(1), new LogIndex(index)), rows, ReplacesRows: true));
+        await Machine.CommitAsync(
+            new StateCommit(new EntryId(new Term(1), new LogIndex(index)), rows, ReplacesRows: true)
+        );
     }
 
     internal void RewindTo(ulong index) => Index = index;
@@ -142,15 +161,22 @@ internal sealed class TestDatabase : IAsyncDisposable
     internal static SqlStatement Statement(string sql, params SqlValue[] values) =>
         new(sql, [.. values.Select(static value => new SqlParameter(null, value))]);
 
-    internal static string Text(SqlAnswer answer) => answer.Refusal is { } refusal ? $"refused {refusal.Code}: {refusal.Message}" : string.Join('\n', answer.Results.Select(Text));
+    internal static string Text(SqlAnswer answer) =>
+        answer.Refusal is { } refusal
+            ? $"refused {refusal.Code}: {refusal.Message}"
+            : string.Join('\n', answer.Results.Select(Text));
 
-    internal static string Text(SqlResult result) => result switch
-    {
-        SqlRows rows => string.Join('\n', Enumerable.Range(0, rows.Count).Select(row => string.Join('|', rows[row].ToArray()))),
-        SqlChange change => $"changed {change.RowsAffected} last {change.LastRowId}",
-        SqlFailure failure => $"error {failure.Code}: {failure.Message}",
-        _ => throw new InvalidOperationException(),
-    };
+    internal static string Text(SqlResult result) =>
+        result switch
+        {
+            SqlRows rows => string.Join(
+                '\n',
+                Enumerable.Range(0, rows.Count).Select(row => string.Join('|', rows[row].ToArray()))
+            ),
+            SqlChange change => $"changed {change.RowsAffected} last {change.LastRowId}",
+            SqlFailure failure => $"error {failure.Code}: {failure.Message}",
+            _ => throw new InvalidOperationException(),
+        };
 
     private async Task OpenMachineAsync()
     {

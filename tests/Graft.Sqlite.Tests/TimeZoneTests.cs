@@ -41,8 +41,7 @@ public sealed class TimeZoneTests
     [InlineData("America/Sao_Paulo", "2026-12-15 12:00:00", "2026-12-15 09:00:00", "2026-12-15 15:00:00")]
     [InlineData("Pacific/Auckland", "2026-01-15 12:00:00", "2026-01-16 01:00:00", "2026-01-14 23:00:00")]
     [InlineData("Pacific/Auckland", "2026-07-15 12:00:00", "2026-07-16 00:00:00", "2026-07-15 00:00:00")]
-    public async Task Local_time_matches_sqlite_in_that_time_zone(
-        string zone, string time, string local, string utc)
+    public async Task Local_time_matches_sqlite_in_that_time_zone(string zone, string time, string local, string utc)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await SetAsync(database, zone);
@@ -69,7 +68,8 @@ public sealed class TimeZoneTests
               date(utc, 'localtime') || ' ' || time(utc, 'localtime') AS parts,
               datetime(julianday(utc, 'localtime')) AS day
             FROM t;
-            """);
+            """
+        );
 
         await database.ExecuteAsync("INSERT INTO t(id) VALUES (1)");
 
@@ -77,7 +77,8 @@ public sealed class TimeZoneTests
         Assert.Equal($"{at}|{at}", await database.RowsAsync("SELECT at, noted FROM t"));
         Assert.Equal($"{at}|{at}|{at}", await database.RowsAsync("SELECT * FROM v"));
         SqlAnswer indexed = await database.ExecuteAsync(
-            "CREATE INDEX i ON t(datetime(utc, 'localtime')); INSERT INTO t(id) VALUES (2)");
+            "CREATE INDEX i ON t(datetime(utc, 'localtime')); INSERT INTO t(id) VALUES (2)"
+        );
         Assert.Contains("non-deterministic", TestDatabase.Text(indexed), StringComparison.Ordinal);
     }
 
@@ -116,8 +117,12 @@ public sealed class TimeZoneTests
     [Fact]
     public async Task A_node_proposes_its_time_zone_only_if_the_cluster_has_none()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { TimeZone = SqlTimeZone.Find("Europe/Berlin") });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                TimeZone = SqlTimeZone.Find("Europe/Berlin"),
+            }
+        );
         await database.ApplyCommandsAsync(database.Machine.TimeZoneProposal);
         await database.CommitAsync();
         Assert.Equal("Europe/Berlin", database.Machine.TimeZone?.Name);
@@ -140,8 +145,13 @@ public sealed class TimeZoneTests
     public async Task TheFirstSetOfRulesHasNoTimeZoneAsync()
     {
         SqlTimeZone berlin = SqlTimeZone.Find("Europe/Berlin");
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            options => options with { Rules = SqlRules.First, TimeZone = berlin });
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Rules = SqlRules.First,
+                TimeZone = berlin,
+            }
+        );
         Assert.Null(database.Machine.TimeZone);
         Assert.Null(database.Machine.TimeZoneProposal);
         ReadOnlyMemory<byte>[] answers = await database.ApplyCommandsAsync(SqlWire.Encode(berlin));
@@ -224,8 +234,12 @@ public sealed class TimeZoneTests
     private static string ChangesSince2025(SqlTimeZone zone)
     {
         var since = new DateTimeOffset(2025, 1, 1, 0, 0, 0, TimeSpan.Zero);
-        IEnumerable<string> changes = zone.ToText().Split(' ').Skip(2).Where(
-            change => long.Parse(change.Split(':')[0], CultureInfo.InvariantCulture) > since.ToUnixTimeSeconds());
+        IEnumerable<string> changes = zone.ToText()
+            .Split(' ')
+            .Skip(2)
+            .Where(change =>
+                long.Parse(change.Split(':')[0], CultureInfo.InvariantCulture) > since.ToUnixTimeSeconds()
+            );
         return $"{zone.OffsetAt(since)} {string.Join(' ', changes)}";
     }
 

@@ -20,8 +20,12 @@ public sealed class TriggerMemoryTests
     [InlineData(4, true)]
     public async Task Long_values_lower_the_depth_of_recursion_from_rule_set_4(int rules, bool isLimited)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            options => options with { Rules = SqlRules.All[rules - 1] });
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Rules = SqlRules.All[rules - 1],
+            }
+        );
         await database.ExecuteAsync(Countdown);
         const string Insert = "PRAGMA recursive_triggers=ON; INSERT INTO n SELECT 900 WHERE length(?)";
 
@@ -43,7 +47,8 @@ public sealed class TriggerMemoryTests
             CREATE TRIGGER gone BEFORE DELETE ON "a""b" BEGIN SELECT old.id; END;
             WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 900)
             INSERT INTO "a""b" SELECT i, nullif(i - 1, 0) FROM n
-            """");
+            """"
+        );
         const string Delete = "DELETE FROM main.`a\"b` WHERE id=1 AND length(?)";
 
         SqlAnswer limited = await database.ExecuteAsync(Delete, Long);
@@ -60,9 +65,15 @@ public sealed class TriggerMemoryTests
         const int Levels = 10;
         await database.ExecuteAsync(
             string.Concat(Enumerable.Range(0, Levels + 1).Select(static i => $"CREATE TABLE t{i}(a);"))
-            + string.Concat(Enumerable.Range(0, Levels).Select(static i =>
-                $"CREATE TRIGGER g{i} AFTER INSERT ON t{i} BEGIN"
-                + $" INSERT INTO t{i + 1} VALUES (1); REPLACE INTO t{i + 1} VALUES (2); END;")));
+                + string.Concat(
+                    Enumerable
+                        .Range(0, Levels)
+                        .Select(static i =>
+                            $"CREATE TRIGGER g{i} AFTER INSERT ON t{i} BEGIN"
+                            + $" INSERT INTO t{i + 1} VALUES (1); REPLACE INTO t{i + 1} VALUES (2); END;"
+                        )
+                )
+        );
         const string Insert = "INSERT INTO t0 VALUES (length(?))";
 
         SqlAnswer limited = await database.ExecuteAsync(Insert, Long);
@@ -78,7 +89,8 @@ public sealed class TriggerMemoryTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
-            $"{Countdown}; CREATE TRIGGER up AFTER INSERT ON n WHEN new.a<0 BEGIN INSERT INTO n VALUES (0); END");
+            $"{Countdown}; CREATE TRIGGER up AFTER INSERT ON n WHEN new.a<0 BEGIN INSERT INTO n VALUES (0); END"
+        );
 
         SqlAnswer answer = await database.ExecuteAsync("PRAGMA recursive_triggers=ON; INSERT INTO n VALUES (900)");
 
@@ -99,7 +111,8 @@ public sealed class TriggerMemoryTests
             CREATE TRIGGER Gone AFTER DELETE ON comment BEGIN DELETE FROM search WHERE rowid=old.id; END;
             WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 200)
             INSERT INTO comment SELECT i, nullif(i - 1, 0), NULL FROM n
-            """);
+            """
+        );
 
         SqlAnswer answer = await database.ExecuteAsync("DELETE FROM comment WHERE id=1");
 
@@ -131,7 +144,8 @@ public sealed class TriggerMemoryTests
             CREATE TRIGGER bump AFTER UPDATE ON doc BEGIN UPDATE doc SET version=version+1 WHERE id=new.id; END;
             CREATE TRIGGER note AFTER UPDATE ON doc BEGIN INSERT INTO history VALUES (new.id); END;
             INSERT INTO doc VALUES (1, '', 0, NULL)
-            """);
+            """
+        );
 
         SqlAnswer answer = await database.ExecuteAsync("UPDATE doc SET body=?", SqlValue.FromBlob(new byte[5_000_000]));
 

@@ -21,18 +21,20 @@ public sealed class WorkTests
     private static readonly SqlRequest Update = TestDatabase.Request("UPDATE t SET n = n + 1 WHERE id = 1");
 
     [Fact]
-    public void An_insert_takes_as_much_work_as_before() => Expect(
-        new Work(Pieces: 35, Flushes: 3, Bytes: 17_600), static async database => await database.ExecuteAsync(Insert));
+    public void An_insert_takes_as_much_work_as_before() =>
+        Expect(new Work(Pieces: 35, Flushes: 3, Bytes: 17_600), static async database =>
+            await database.ExecuteAsync(Insert)
+        );
 
     [Fact]
-    public void A_linearizable_read_takes_as_much_work_as_before() => Expect(
-        new Work(Pieces: 22, Flushes: 0, Bytes: 8_900),
-        static async database => await database.QueryAsync(new SqlQuery(Read.Statements)));
+    public void A_linearizable_read_takes_as_much_work_as_before() =>
+        Expect(new Work(Pieces: 22, Flushes: 0, Bytes: 8_900), static async database =>
+            await database.QueryAsync(new SqlQuery(Read.Statements))
+        );
 
     [Fact]
-    public void An_open_transaction_takes_as_much_work_as_before() => Expect(
-        new Work(Pieces: 58, Flushes: 3, Bytes: 44_800),
-        static async database =>
+    public void An_open_transaction_takes_as_much_work_as_before() =>
+        Expect(new Work(Pieces: 58, Flushes: 3, Bytes: 44_800), static async database =>
         {
             await using SqlTransaction transaction = await database.BeginAsync();
             await transaction.ExecuteAsync(Read);
@@ -40,43 +42,53 @@ public sealed class WorkTests
             await transaction.CommitAsync();
         });
 
-    private static void Expect(Work expected, Func<SqliteDatabase, Task> request) => ClusterTests.Play(
-        async (world, at) =>
-        {
-            await world.StartThreeAsync();
-            SqliteDatabase database = at(world.Nodes.Single(static node => node.Value.Group().IsLeader).Key);
-            await database.ExecuteAsync(
-                TestDatabase.Request("CREATE TABLE t(id INTEGER PRIMARY KEY, n); INSERT INTO t VALUES (1, 0)"));
-
-            // The first rounds fill pools and caches.
-            var rounds = new List<Work>();
-            for (int round = 0; round < Rounds; round++)
+    private static void Expect(Work expected, Func<SqliteDatabase, Task> request) =>
+        ClusterTests.Play(
+            async (world, at) =>
             {
-                Work before = Count(world);
-                for (int each = 0; each < Requests; each++)
+                await world.StartThreeAsync();
+                SqliteDatabase database = at(world.Nodes.Single(static node => node.Value.Group().IsLeader).Key);
+                await database.ExecuteAsync(
+                    TestDatabase.Request("CREATE TABLE t(id INTEGER PRIMARY KEY, n); INSERT INTO t VALUES (1, 0)")
+                );
+
+                // The first rounds fill pools and caches.
+                var rounds = new List<Work>();
+                for (int round = 0; round < Rounds; round++)
                 {
-                    await request(database);
+                    Work before = Count(world);
+                    for (int each = 0; each < Requests; each++)
+                    {
+                        await request(database);
+                    }
+
+                    Work after = Count(world);
+                    rounds.Add(
+                        new Work(
+                            (after.Pieces - before.Pieces) / Requests,
+                            (after.Flushes - before.Flushes) / Requests,
+                            (after.Bytes - before.Bytes) / Requests
+                        )
+                    );
                 }
 
-                Work after = Count(world);
-                rounds.Add(new Work(
-                    (after.Pieces - before.Pieces) / Requests,
-                    (after.Flushes - before.Flushes) / Requests,
-                    (after.Bytes - before.Bytes) / Requests));
+                Work found = rounds.MinBy(static work => work.Bytes);
+                Assert.True(
+                    IsNear(found.Pieces, expected.Pieces)
+                        && IsNear(found.Flushes, expected.Flushes)
+                        && IsNear(found.Bytes, expected.Bytes),
+                    $"Expected about {expected}, and found {found}."
+                );
             }
-
-            Work found = rounds.MinBy(static work => work.Bytes);
-            Assert.True(
-                IsNear(found.Pieces, expected.Pieces) && IsNear(found.Flushes, expected.Flushes)
-                    && IsNear(found.Bytes, expected.Bytes),
-                $"Expected about {expected}, and found {found}.");
-        });
+        );
 
     // The whole simulation runs on this thread.
-    private static Work Count(NodeWorld world) => new(
-        world.World.Steps,
-        world.Nodes.Values.Sum(static node => node.LogFlushes),
-        GC.GetAllocatedBytesForCurrentThread());
+    private static Work Count(NodeWorld world) =>
+        new(
+            world.World.Steps,
+            world.Nodes.Values.Sum(static node => node.LogFlushes),
+            GC.GetAllocatedBytesForCurrentThread()
+        );
 
     private static bool IsNear(double found, double expected) => Math.Abs(found - expected) <= expected * Tolerance;
 

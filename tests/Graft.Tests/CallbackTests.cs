@@ -10,94 +10,106 @@ public sealed class CallbackTests
 {
     [Fact]
     public void A_throwing_leadership_callback_is_only_logged() => TestCluster.Play(3, async cluster =>
-    {
-        var log = new TestLog();
-        cluster.Nodes.ForEach(node => node.Logger = log);
-        await cluster.StartAllAsync();
-        TestNode leader = cluster.Leader;
-        leader.Actor.LeadershipToken.UnsafeRegister(static _ => throw new InvalidOperationException("The job is gone."), null);
-        leader.Actor.TouchToken.UnsafeRegister(static _ => throw new InvalidOperationException("The other job, too."), null);
+        {
+            var log = new TestLog();
+            cluster.Nodes.ForEach(node => node.Logger = log);
+            await cluster.StartAllAsync();
+            TestNode leader = cluster.Leader;
+            leader.Actor.LeadershipToken.UnsafeRegister(
+                static _ => throw new InvalidOperationException("The job is gone."),
+                null
+            );
+            leader.Actor.TouchToken.UnsafeRegister(
+                static _ => throw new InvalidOperationException("The other job, too."),
+                null
+            );
 
-        cluster.Isolate(leader);
-        await cluster.UntilAsync(() => leader.Actor.View.Role != Role.Leader && leader.Actor.TouchToken.IsCancellationRequested);
-        cluster.Isolate(leader, isCut: false);
-        await cluster.UntilLeaderAsync();
+            cluster.Isolate(leader);
+            await cluster.UntilAsync(() =>
+                leader.Actor.View.Role != Role.Leader && leader.Actor.TouchToken.IsCancellationRequested
+            );
+            cluster.Isolate(leader, isCut: false);
+            await cluster.UntilLeaderAsync();
 
-        Assert.Equal("1:x", await leader.WriteAsync("x") is var answer ? answer[..3] : "");
-        Assert.False(leader.Runtime.Failed.IsCompleted);
-        Assert.True(log.Count(1215) > 0);
-    });
+            Assert.Equal("1:x", await leader.WriteAsync("x") is var answer ? answer[..3] : "");
+            Assert.False(leader.Runtime.Failed.IsCompleted);
+            Assert.True(log.Count(1215) > 0);
+        });
 
     [Fact]
-    public void A_throwing_alarm_handler_does_not_stop_the_node() => NodeWorld.Play(async world =>
-    {
-        int alarms = 0;
-        world.Configure = (_, options) => options.OnAlarm = _ =>
+    public void A_throwing_alarm_handler_does_not_stop_the_node() =>
+        NodeWorld.Play(async world =>
         {
-            alarms++;
-            throw new InvalidOperationException("The pager is down.");
-        };
-        await world.StartThreeAsync();
-        foreach (TestMachine machine in world.Machines.Values)
-        {
-            machine.Poison = "poison";
-        }
+            int alarms = 0;
+            world.Configure = (_, options) =>
+                options.OnAlarm = _ =>
+                {
+                    alarms++;
+                    throw new InvalidOperationException("The pager is down.");
+                };
+            await world.StartThreeAsync();
+            foreach (TestMachine machine in world.Machines.Values)
+            {
+                machine.Poison = "poison";
+            }
 
-        await Assert.ThrowsAnyAsync<GraftException>(() => NodeWorld.WriteAsync(world.Leader, "poison"));
-        await world.World.UntilAsync(() => alarms == 3, "all have raised the alarm");
-        await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            await Assert.ThrowsAnyAsync<GraftException>(() => NodeWorld.WriteAsync(world.Leader, "poison"));
+            await world.World.UntilAsync(() => alarms == 3, "all have raised the alarm");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
 
-        Assert.All(world.Nodes.Values, static node => Assert.False(node.Failed.IsCompleted));
-    });
+            Assert.All(world.Nodes.Values, static node => Assert.False(node.Failed.IsCompleted));
+        });
 
     [Fact]
     public void A_throwing_logger_does_not_stop_the_node() => TestCluster.Play(3, async cluster =>
-    {
-        cluster.Nodes.ForEach(static node => node.Logger = new ThrowingLog());
-        await cluster.StartAllAsync();
+        {
+            cluster.Nodes.ForEach(static node => node.Logger = new ThrowingLog());
+            await cluster.StartAllAsync();
 
-        Assert.Equal("1:x", await cluster.Leader.WriteAsync("x"));
-        Assert.All(cluster.Nodes, static node => Assert.False(node.Runtime.Failed.IsCompleted));
-    });
+            Assert.Equal("1:x", await cluster.Leader.WriteAsync("x"));
+            Assert.All(cluster.Nodes, static node => Assert.False(node.Runtime.Failed.IsCompleted));
+        });
 
     [Fact]
     public void Throwing_telemetry_listeners_do_not_stop_the_node() => TestCluster.Play(3, async cluster =>
-    {
-        using var meters = new MeterListener
         {
-            InstrumentPublished = static (instrument, listener) =>
+            using var meters = new MeterListener
             {
-                if (instrument.Meter.Name == NodeMeters.MeterName)
+                InstrumentPublished = static (instrument, listener) =>
                 {
-                    listener.EnableMeasurementEvents(instrument);
-                }
-            },
-        };
-        int thrown = 0;
-        meters.SetMeasurementEventCallback<double>((_, _, _, _) => Throw(ref thrown));
-        meters.SetMeasurementEventCallback<long>((_, _, _, _) => Throw(ref thrown));
-        meters.Start();
-        int world = Environment.CurrentManagedThreadId;
-        using var traces = new ActivityListener
-        {
-            ShouldListenTo = static source => source.Name == GroupMeters.SourceName,
-            Sample = static (ref ActivityCreationOptions<ActivityContext> _) => ActivitySamplingResult.AllData,
-            ActivityStarted = _ => ThrowIn(world),
-            ActivityStopped = _ => ThrowIn(world),
-        };
-        ActivitySource.AddActivityListener(traces);
+                    if (instrument.Meter.Name == NodeMeters.MeterName)
+                    {
+                        listener.EnableMeasurementEvents(instrument);
+                    }
+                },
+            };
+            int thrown = 0;
+            meters.SetMeasurementEventCallback<double>((_, _, _, _) => Throw(ref thrown));
+            meters.SetMeasurementEventCallback<long>((_, _, _, _) => Throw(ref thrown));
+            meters.Start();
+            int world = Environment.CurrentManagedThreadId;
+            using var traces = new ActivityListener
+            {
+                ShouldListenTo = static source => source.Name == GroupMeters.SourceName,
+                Sample = static (ref ActivityCreationOptions<ActivityContext> _) => ActivitySamplingResult.AllData,
+                ActivityStarted = _ => ThrowIn(world),
+                ActivityStopped = _ => ThrowIn(world),
+            };
+            ActivitySource.AddActivityListener(traces);
 
-        await cluster.StartAllAsync();
-        Assert.Equal("1:x", await cluster.Leader.WriteAsync("x"));
-        Assert.Equal("x", await cluster.Leader.ReadAsync(default));
-        await cluster.Leader.Actor.TakeSnapshotAsync();
-        TestNode deposed = cluster.Leader;
-        cluster.Isolate(deposed);
-        await cluster.UntilAsync(() => cluster.Nodes.Exists(node => node != deposed && node.Actor.View.Role == Role.Leader));
+            await cluster.StartAllAsync();
+            Assert.Equal("1:x", await cluster.Leader.WriteAsync("x"));
+            Assert.Equal("x", await cluster.Leader.ReadAsync(default));
+            await cluster.Leader.Actor.TakeSnapshotAsync();
+            TestNode deposed = cluster.Leader;
+            cluster.Isolate(deposed);
+            await cluster.UntilAsync(() =>
+                cluster.Nodes.Exists(node => node != deposed && node.Actor.View.Role == Role.Leader)
+            );
 
-        Assert.True(thrown > 10, $"{thrown}");
-        Assert.All(cluster.Nodes, static node => Assert.False(node.Runtime.Failed.IsCompleted));
-    });
+            Assert.True(thrown > 10, $"{thrown}");
+            Assert.All(cluster.Nodes, static node => Assert.False(node.Runtime.Failed.IsCompleted));
+        });
 
     private static void Throw(ref int thrown)
     {
@@ -121,7 +133,12 @@ public sealed class CallbackTests
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            throw new FormatException("No line today.");
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => throw new FormatException("No line today.");
     }
 }

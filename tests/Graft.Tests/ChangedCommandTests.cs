@@ -18,17 +18,18 @@ public sealed class ChangedCommandTests
         Assert.Contains("[JsonPropertyName]", unread.Message, StringComparison.Ordinal);
     }
 
-    public static TheoryData<Action, string> Losses => new()
-    {
-        { static () => Change<Add, Renamed>(new Add(5)), "'amount'" },
-        { static () => Change<Add, Removed>(new Add(5)), "'amount'" },
-        { static () => Change<Add, Extended>(new Add(5)), "'factor'" },
-        { static () => Change<Add, Lenient>(new Add(5)), "'value'" },
-        { static () => Change<Many<Add>, Many<Renamed>>(new Many<Add>([new Add(5)])), "'amount'" },
-        { static () => Change<Order, OtherOrder>(new Buy(5)), "'buy'" },
-        { static () => Change<Order, Add>(new Buy(5)), "'$type'" },
-        { static () => Change<Add, Worded>(new Add(5)), "$.amount" },
-    };
+    public static TheoryData<Action, string> Losses =>
+        new()
+        {
+            { static () => Change<Add, Renamed>(new Add(5)), "'amount'" },
+            { static () => Change<Add, Removed>(new Add(5)), "'amount'" },
+            { static () => Change<Add, Extended>(new Add(5)), "'factor'" },
+            { static () => Change<Add, Lenient>(new Add(5)), "'value'" },
+            { static () => Change<Many<Add>, Many<Renamed>>(new Many<Add>([new Add(5)])), "'amount'" },
+            { static () => Change<Order, OtherOrder>(new Buy(5)), "'buy'" },
+            { static () => Change<Order, Add>(new Buy(5)), "'$type'" },
+            { static () => Change<Add, Worded>(new Add(5)), "$.amount" },
+        };
 
     [Fact]
     public void A_lossless_type_change_still_reads_existing_commands()
@@ -192,8 +193,7 @@ public sealed class ChangedCommandTests
         public long Apply(T command, AppliedAt at) =>
             totals[typeof(T)] = totals.GetValueOrDefault(typeof(T)) + command.Count();
 
-        public void Save(Stream snapshot) =>
-            JsonSerializer.Serialize(snapshot, totals.GetValueOrDefault(typeof(T)));
+        public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, totals.GetValueOrDefault(typeof(T)));
 
         public void Load(Stream snapshot) => totals[typeof(T)] = JsonSerializer.Deserialize<long>(snapshot);
     }

@@ -43,41 +43,43 @@ public sealed class ClockJumpTests
         });
 
     [Fact]
-    public void Log_time_advances_slowly_until_the_clock_catches_up() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, SkewedTime> clocks = GiveClocks(world);
-        await world.StartAsync("a");
-        clocks["a"].Skew = TimeSpan.FromMinutes(1);
-        await WriteAsync(world, "a");
-        clocks["a"].Skew = TimeSpan.Zero;
-        DateTimeOffset ahead = await WriteAsync(world, "a");
+    public void Log_time_advances_slowly_until_the_clock_catches_up() =>
+        NodeWorld.Play(async world =>
+        {
+            Dictionary<string, SkewedTime> clocks = GiveClocks(world);
+            await world.StartAsync("a");
+            clocks["a"].Skew = TimeSpan.FromMinutes(1);
+            await WriteAsync(world, "a");
+            clocks["a"].Skew = TimeSpan.Zero;
+            DateTimeOffset ahead = await WriteAsync(world, "a");
 
-        await world.World.DelayAsync(TimeSpan.FromSeconds(20));
-        DateTimeOffset later = await WriteAsync(world, "a");
-        string explained = (await world.Nodes["a"].Group().StatusAsync()).Explain();
-        await world.World.DelayAsync(TimeSpan.FromSeconds(110));
+            await world.World.DelayAsync(TimeSpan.FromSeconds(20));
+            DateTimeOffset later = await WriteAsync(world, "a");
+            string explained = (await world.Nodes["a"].Group().StatusAsync()).Explain();
+            await world.World.DelayAsync(TimeSpan.FromSeconds(110));
 
-        Assert.InRange(later - ahead, TimeSpan.FromSeconds(9), TimeSpan.FromSeconds(11));
-        Assert.Contains("s ahead of the clocks", explained, StringComparison.Ordinal);
-        await WriteForAsync(world, "a", seconds: 1);
-    });
+            Assert.InRange(later - ahead, TimeSpan.FromSeconds(9), TimeSpan.FromSeconds(11));
+            Assert.Contains("s ahead of the clocks", explained, StringComparison.Ordinal);
+            await WriteForAsync(world, "a", seconds: 1);
+        });
 
     [Fact]
-    public void A_clock_that_is_set_back_a_little_does_not_make_the_time_stand_still() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, SkewedTime> clocks = GiveClocks(world);
-        await world.StartAsync("a");
-        await WriteForAsync(world, "a", seconds: 1);
-        clocks["a"].Skew = -TimeSpan.FromSeconds(5);
-        var times = new List<DateTimeOffset>();
-        for (int i = 0; i < 4; i++)
+    public void A_clock_that_is_set_back_a_little_does_not_make_the_time_stand_still() =>
+        NodeWorld.Play(async world =>
         {
-            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
-            times.Add(await WriteAsync(world, "a"));
-        }
+            Dictionary<string, SkewedTime> clocks = GiveClocks(world);
+            await world.StartAsync("a");
+            await WriteForAsync(world, "a", seconds: 1);
+            clocks["a"].Skew = -TimeSpan.FromSeconds(5);
+            var times = new List<DateTimeOffset>();
+            for (int i = 0; i < 4; i++)
+            {
+                await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+                times.Add(await WriteAsync(world, "a"));
+            }
 
-        Assert.Equal(times.Distinct().Order(), times);
-    });
+            Assert.Equal(times.Distinct().Order(), times);
+        });
 
     private static Dictionary<string, SkewedTime> GiveClocks(NodeWorld world)
     {
@@ -103,7 +105,8 @@ public sealed class ClockJumpTests
         await NodeWorld.WriteAsync(world.Nodes[node], "x");
 
         // The leader has applied the write, but leadership may have moved.
-        return world.Machines.Values.Max(
-            static machine => machine.Places.Count > 0 ? machine.Places[^1].Time : default);
+        return world.Machines.Values.Max(static machine =>
+            machine.Places.Count > 0 ? machine.Places[^1].Time : default
+        );
     }
 }

@@ -18,22 +18,43 @@ public sealed class CommandCodecTests
         Assert.Contains(advice, refused.Message, StringComparison.Ordinal);
     }
 
-    public static TheoryData<Func<byte[]>, string, string> Lost => new()
-    {
-        { static () => Write<Order>(new Deposit(5)), "is a Deposit and would come back as Order", "[JsonDerivedType(typeof(Deposit), \"Deposit\")] on Order" },
-        { static () => Write(new Plain()), "Plain", "" },
-        { static () => Write<Base>(new Derived(5)), "is a Derived and would come back as Base", "[JsonDerivedType" },
-        { static () => Write(new Batch([new Base(), new Derived(5)])), "Batch.Items[1] is a Derived", "[JsonDerivedType" },
-        { static () => Write<Marked>(new Unmarked()), "Unmarked", "" },
-        { static () => Write(new Visit(null!)), "Visit.Page is null", "String?" },
-        { static () => Write(new Needy { Name = null! }), "Needy.Name is null", "String?" },
-        { static () => Write(new Batch([new Base { Visit = new Visit(null!) }])), "Batch.Items[0].Visit.Page is null", "String?" },
-        { static () => Write(new Fields { Key = "k" }), "Fields.Key is a field", "property" },
-        { static () => Write(("k", 5)), "is a field", "property" },
-        { static () => Write(new Unset("k")), "Unset.Name", "init" },
-        { static () => Write(new ReadOnlyList { Tags = { "a" } }), "ReadOnlyList.Tags is written and not read again", "init" },
-        { static () => Write<string>(null!), "null", "" },
-    };
+    public static TheoryData<Func<byte[]>, string, string> Lost =>
+        new()
+        {
+            {
+                static () => Write<Order>(new Deposit(5)),
+                "is a Deposit and would come back as Order",
+                "[JsonDerivedType(typeof(Deposit), \"Deposit\")] on Order"
+            },
+            { static () => Write(new Plain()), "Plain", "" },
+            {
+                static () => Write<Base>(new Derived(5)),
+                "is a Derived and would come back as Base",
+                "[JsonDerivedType"
+            },
+            {
+                static () => Write(new Batch([new Base(), new Derived(5)])),
+                "Batch.Items[1] is a Derived",
+                "[JsonDerivedType"
+            },
+            { static () => Write<Marked>(new Unmarked()), "Unmarked", "" },
+            { static () => Write(new Visit(null!)), "Visit.Page is null", "String?" },
+            { static () => Write(new Needy { Name = null! }), "Needy.Name is null", "String?" },
+            {
+                static () => Write(new Batch([new Base { Visit = new Visit(null!) }])),
+                "Batch.Items[0].Visit.Page is null",
+                "String?"
+            },
+            { static () => Write(new Fields { Key = "k" }), "Fields.Key is a field", "property" },
+            { static () => Write(("k", 5)), "is a field", "property" },
+            { static () => Write(new Unset("k")), "Unset.Name", "init" },
+            {
+                static () => Write(new ReadOnlyList { Tags = { "a" } }),
+                "ReadOnlyList.Tags is written and not read again",
+                "init"
+            },
+            { static () => Write<string>(null!), "null", "" },
+        };
 
     [Fact]
     public void Ordinary_commands_round_trip()
@@ -46,28 +67,38 @@ public sealed class CommandCodecTests
         Comes(new Needy { Name = "n" });
         Comes(new ReadOnlyList());
         Comes(new Dto());
-        Comes(new Ignoring { Key = "k", Cache = new object(), Field = 7 });
+        Comes(
+            new Ignoring
+            {
+                Key = "k",
+                Cache = new object(),
+                Field = 7,
+            }
+        );
         Comes(new Point(1, 2));
         Comes(new Immutable(5, "n"));
         Comes<Immutable[]>([new Immutable(5, null)]);
         Comes(new Open { Extra = { ["more"] = JsonElement.Parse("[1]") } });
         Comes<Visit?[]>([null, new Visit("a")]);
         Comes(new Tree("root", [new Tree("leaf", [])]));
-        Comes(new Much(
-            new Dictionary<string, int> { ["b"] = 1, ["a"] = 2 },
-            new Dictionary<Guid, Visit> { [new Guid("11111111-2222-3333-4444-555555555555")] = new Visit("x") },
-            [3, 1, 2],
-            DateTime.UnixEpoch.AddTicks(7),
-            new DateTimeOffset(2026, 1, 2, 3, 4, 5, TimeSpan.FromHours(2)),
-            new DateOnly(2026, 1, 2),
-            TimeSpan.FromTicks(5),
-            DayOfWeek.Friday,
-            [1, 2, 255],
-            new Uri("http://n1/"),
-            null,
-            new Version(1, 2),
-            new Money(500),
-            5));
+        Comes(
+            new Much(
+                new Dictionary<string, int> { ["b"] = 1, ["a"] = 2 },
+                new Dictionary<Guid, Visit> { [new Guid("11111111-2222-3333-4444-555555555555")] = new Visit("x") },
+                [3, 1, 2],
+                DateTime.UnixEpoch.AddTicks(7),
+                new DateTimeOffset(2026, 1, 2, 3, 4, 5, TimeSpan.FromHours(2)),
+                new DateOnly(2026, 1, 2),
+                TimeSpan.FromTicks(5),
+                DayOfWeek.Friday,
+                [1, 2, 255],
+                new Uri("http://n1/"),
+                null,
+                new Version(1, 2),
+                new Money(500),
+                5
+            )
+        );
     }
 
     [Fact]
@@ -77,7 +108,11 @@ public sealed class CommandCodecTests
 
         Assert.True(codec.TryReadCommitted(codec.Write(new Generated("a", [1])), out Generated? read));
         Assert.Equal("a", read.Name);
-        Assert.Contains("Generated.Name is null", Assert.ThrowsAny<JsonException>(() => codec.Write(new Generated(null!, []))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "Generated.Name is null",
+            Assert.ThrowsAny<JsonException>(() => codec.Write(new Generated(null!, []))).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -96,8 +131,9 @@ public sealed class CommandCodecTests
         Assert.Contains("'title'", Refuse("""{"page":"a","title":"b"}"""u8.ToArray()), StringComparison.Ordinal);
         Assert.Contains("Visit.Page is null", Refuse("""{"page":null}"""u8.ToArray()), StringComparison.Ordinal);
 
-        RejectedException closed = Assert.Throws<RejectedException>(
-            () => Codec<Closed>().Admit("""{"a":1}"""u8.ToArray()));
+        RejectedException closed = Assert.Throws<RejectedException>(() =>
+            Codec<Closed>().Admit("""{"a":1}"""u8.ToArray())
+        );
         Assert.Contains("[JsonExtensionData]", closed.Message, StringComparison.Ordinal);
 
         // For a type without derived types, a discriminator is just another unknown member.
@@ -118,7 +154,10 @@ public sealed class CommandCodecTests
 
         Assert.True(codec.TryReadCommitted(bytes, out T? read));
         Assert.Equal(command!.GetType(), read.GetType());
-        Assert.Equal(JsonSerializer.Serialize(command, JsonSerializerOptions.Web), JsonSerializer.Serialize(read, JsonSerializerOptions.Web));
+        Assert.Equal(
+            JsonSerializer.Serialize(command, JsonSerializerOptions.Web),
+            JsonSerializer.Serialize(read, JsonSerializerOptions.Web)
+        );
         Assert.Equal(bytes, codec.Admit(bytes).ToArray());
     }
 
@@ -170,9 +209,7 @@ public sealed class CommandCodecTests
 
     internal sealed class Unset
     {
-        public Unset()
-        {
-        }
+        public Unset() { }
 
         internal Unset(string name) => Name = name;
 
@@ -242,7 +279,8 @@ public sealed class CommandCodecTests
         string? Note,
         Version Version,
         Money Price,
-        object Anything);
+        object Anything
+    );
 
     [JsonConverter(typeof(MoneyConverter))]
     internal sealed class Money(long cents)
@@ -252,9 +290,11 @@ public sealed class CommandCodecTests
 
     internal sealed class MoneyConverter : JsonConverter<Money>
     {
-        public override Money Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => new(reader.GetInt64());
+        public override Money Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            new(reader.GetInt64());
 
-        public override void Write(Utf8JsonWriter writer, Money value, JsonSerializerOptions options) => writer.WriteNumberValue(value.Cents);
+        public override void Write(Utf8JsonWriter writer, Money value, JsonSerializerOptions options) =>
+            writer.WriteNumberValue(value.Cents);
     }
 }
 

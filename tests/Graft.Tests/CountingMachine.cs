@@ -36,8 +36,6 @@ internal sealed class CountingMachine : IStateMachine
             return default;
         }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

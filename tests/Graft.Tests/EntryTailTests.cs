@@ -121,7 +121,12 @@ public sealed class EntryTailTests
                     tail.Settle(step, step);
                     break;
                 default:
-                    StoredEntry[] entries = Entries(term, tail.End.Value + 1, tail.End.Value + (ulong)random.Next(1, 9), size: random.Next(0, 9000));
+                    StoredEntry[] entries = Entries(
+                        term,
+                        tail.End.Value + 1,
+                        tail.End.Value + (ulong)random.Next(1, 9),
+                        size: random.Next(0, 9000)
+                    );
                     owners.Add(new Owner());
                     tail.Append(entries, owners[^1]);
                     model.AddRange(entries);

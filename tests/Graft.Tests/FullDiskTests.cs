@@ -9,77 +9,91 @@ public sealed class FullDiskTests
     private static readonly string Large = new('x', 20_000);
 
     [Fact]
-    public void A_follower_whose_disk_is_full_heals_by_compacting_its_log() => PlayOnFullDisk(async (cluster, follower, disk) =>
-    {
-        // Enough space for the snapshot, but not for a segment.
-        disk.QuotaBytes = disk.UsedBytes + (200 << 10);
-        await follower.Actor.TakeSnapshotAsync();
+    public void A_follower_whose_disk_is_full_heals_by_compacting_its_log() =>
+        PlayOnFullDisk(
+            async (cluster, follower, disk) =>
+            {
+                // Enough space for the snapshot, but not for a segment.
+                disk.QuotaBytes = disk.UsedBytes + (200 << 10);
+                await follower.Actor.TakeSnapshotAsync();
 
-        await cluster.UntilAsync(() => !follower.Actor.IsDiskFull);
-        await cluster.Leader.WriteAsync("behind it");
-        await cluster.UntilAsync(() => Counter(follower) == Counter(cluster.Leader));
-        Assert.NotNull(disk.QuotaBytes);
-    });
+                await cluster.UntilAsync(() => !follower.Actor.IsDiskFull);
+                await cluster.Leader.WriteAsync("behind it");
+                await cluster.UntilAsync(() => Counter(follower) == Counter(cluster.Leader));
+                Assert.NotNull(disk.QuotaBytes);
+            }
+        );
 
     [Fact]
-    public void A_full_follower_resumes_once_there_is_space() => PlayOnFullDisk(async (cluster, follower, disk) =>
-    {
-        disk.QuotaBytes = null;
+    public void A_full_follower_resumes_once_there_is_space() =>
+        PlayOnFullDisk(
+            async (cluster, follower, disk) =>
+            {
+                disk.QuotaBytes = null;
 
-        await cluster.UntilAsync(() => !follower.Actor.IsDiskFull);
-        await cluster.Leader.WriteAsync("behind it");
-        await cluster.UntilAsync(() => Counter(follower) == Counter(cluster.Leader));
-        await follower.StopAsync();
-        follower.Start(isFounder: false);
-        await cluster.UntilAsync(() => Counter(follower) == Counter(cluster.Leader));
-    });
+                await cluster.UntilAsync(() => !follower.Actor.IsDiskFull);
+                await cluster.Leader.WriteAsync("behind it");
+                await cluster.UntilAsync(() => Counter(follower) == Counter(cluster.Leader));
+                await follower.StopAsync();
+                follower.Start(isFounder: false);
+                await cluster.UntilAsync(() => Counter(follower) == Counter(cluster.Leader));
+            }
+        );
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_follower_whose_disk_is_full_still_votes(bool staysFull) => PlayOnFullDisk(async (cluster, follower, disk) =>
-    {
-        await cluster.DelayAsync(1000);
-        TestNode leader = cluster.Leader;
-        Assert.NotEqual(follower, leader);
-        disk.QuotaBytes = staysFull ? disk.QuotaBytes : null;
+    public void A_follower_whose_disk_is_full_still_votes(bool staysFull) =>
+        PlayOnFullDisk(
+            async (cluster, follower, disk) =>
+            {
+                await cluster.DelayAsync(1000);
+                TestNode leader = cluster.Leader;
+                Assert.NotEqual(follower, leader);
+                disk.QuotaBytes = staysFull ? disk.QuotaBytes : null;
 
-        await leader.StopAsync();
-        await cluster.UntilAsync(() => cluster.Nodes.Any(static node => node.IsRunning && node.Actor.View.Role == Role.Leader));
+                await leader.StopAsync();
+                await cluster.UntilAsync(() =>
+                    cluster.Nodes.Any(static node => node.IsRunning && node.Actor.View.Role == Role.Leader)
+                );
 
-        // The follower has no space for the entries committed without it. Once it does, the remaining nodes form a
-        // write quorum again.
-        disk.QuotaBytes = null;
-        await cluster.Leader.WriteAsync("behind it");
-        await cluster.UntilAsync(() => Counter(follower) == cluster.Nodes.Where(static node => node.IsRunning).Max(Counter));
-    });
-
-    [Fact]
-    public void A_snapshot_from_the_leader_heals_a_follower_whose_disk_is_full() => PlayOnFullDisk(async (cluster, follower, disk) =>
-    {
-        cluster.Isolate(follower);
-        for (int i = 0; i < 10; i++)
-        {
-            await cluster.Leader.WriteAsync(Large);
-        }
-
-        // The leader compacts away the entries that the follower is missing.
-        await cluster.Leader.Actor.TakeSnapshotAsync();
-        await cluster.Leader.WriteAsync("behind the snapshot");
-        await cluster.DelayAsync(1000);
-        Assert.True(follower.Actor.LacksSpace);
-
-        disk.QuotaBytes = disk.UsedBytes + (200 << 10);
-        cluster.Isolate(follower, isCut: false);
-
-        await cluster.UntilAsync(() => Counter(follower) == Counter(cluster.Leader));
-        Assert.NotNull(disk.QuotaBytes);
-    });
+                // The follower has no space for the entries committed without it. Once it does, the remaining nodes form a
+                // write quorum again.
+                disk.QuotaBytes = null;
+                await cluster.Leader.WriteAsync("behind it");
+                await cluster.UntilAsync(() =>
+                    Counter(follower) == cluster.Nodes.Where(static node => node.IsRunning).Max(Counter)
+                );
+            }
+        );
 
     [Fact]
-    public void A_leader_whose_log_disk_is_full_hands_over_leadership() => TestCluster.Play(
-        3,
-        async cluster =>
+    public void A_snapshot_from_the_leader_heals_a_follower_whose_disk_is_full() =>
+        PlayOnFullDisk(
+            async (cluster, follower, disk) =>
+            {
+                cluster.Isolate(follower);
+                for (int i = 0; i < 10; i++)
+                {
+                    await cluster.Leader.WriteAsync(Large);
+                }
+
+                // The leader compacts away the entries that the follower is missing.
+                await cluster.Leader.Actor.TakeSnapshotAsync();
+                await cluster.Leader.WriteAsync("behind the snapshot");
+                await cluster.DelayAsync(1000);
+                Assert.True(follower.Actor.LacksSpace);
+
+                disk.QuotaBytes = disk.UsedBytes + (200 << 10);
+                cluster.Isolate(follower, isCut: false);
+
+                await cluster.UntilAsync(() => Counter(follower) == Counter(cluster.Leader));
+                Assert.NotNull(disk.QuotaBytes);
+            }
+        );
+
+    [Fact]
+    public void A_leader_whose_log_disk_is_full_hands_over_leadership() => TestCluster.Play(3, async cluster =>
         {
             var disk = new SimulatedDisk(new SeededRandom(1));
             cluster.Nodes[0].Disk = disk;
@@ -94,103 +108,124 @@ public sealed class FullDiskTests
                 await full.WriteAsync(Large);
             }
 
-            await cluster.UntilAsync(() => cluster.Nodes.Any(node => node != full && node.Actor.View.Role == Role.Leader));
+            await cluster.UntilAsync(() =>
+                cluster.Nodes.Any(node => node != full && node.Actor.View.Role == Role.Leader)
+            );
             Assert.False(full.Actor.LacksSpace);
             await cluster.Leader.WriteAsync("by another");
         });
 
     [Fact]
-    public void Elections_and_reads_work_with_all_disks_full() => TestCluster.Play(
-        3,
-        async cluster =>
-        {
-            SimulatedDisk[] disks = [.. cluster.Nodes.Select(static (_, i) => new SimulatedDisk(new SeededRandom((ulong)i + 1)))];
-            foreach ((int i, TestNode node) in cluster.Nodes.Index())
+    public void Elections_and_reads_work_with_all_disks_full() =>
+        TestCluster.Play(
+            3,
+            async cluster =>
             {
-                (node.Disk, node.Machines) = (disks[i], () => new CountingMachine());
-            }
+                SimulatedDisk[] disks =
+                [
+                    .. cluster.Nodes.Select(static (_, i) => new SimulatedDisk(new SeededRandom((ulong)i + 1))),
+                ];
+                foreach ((int i, TestNode node) in cluster.Nodes.Index())
+                {
+                    (node.Disk, node.Machines) = (disks[i], () => new CountingMachine());
+                }
 
-            await cluster.StartAllAsync();
-            await cluster.DelayAsync(1000);
-            foreach (SimulatedDisk disk in disks)
-            {
-                disk.QuotaBytes = disk.UsedBytes;
-            }
+                await cluster.StartAllAsync();
+                await cluster.DelayAsync(1000);
+                foreach (SimulatedDisk disk in disks)
+                {
+                    disk.QuotaBytes = disk.UsedBytes;
+                }
 
-            int confirmed = 0;
-            while (!cluster.Nodes.Any(static node => node.Actor.IsDiskFull))
-            {
-                await cluster.Leader.WriteAsync(Large);
-                confirmed++;
-            }
+                int confirmed = 0;
+                while (!cluster.Nodes.Any(static node => node.Actor.IsDiskFull))
+                {
+                    await cluster.Leader.WriteAsync(Large);
+                    confirmed++;
+                }
 
-            await cluster.DelayAsync(1000);
-            for (int change = 0; change < 3; change++)
-            {
-                TestNode leader = cluster.Leader;
-                await leader.StopAsync();
-                await cluster.UntilAsync(() => cluster.Nodes.Any(static node => node.IsRunning && node.Actor.View.Role == Role.Leader));
+                await cluster.DelayAsync(1000);
+                for (int change = 0; change < 3; change++)
+                {
+                    TestNode leader = cluster.Leader;
+                    await leader.StopAsync();
+                    await cluster.UntilAsync(() =>
+                        cluster.Nodes.Any(static node => node.IsRunning && node.Actor.View.Role == Role.Leader)
+                    );
 
-                await cluster.Leader.ReadAsync(ReadConsistency.Linearizable);
-                Assert.Equal(confirmed, Counter(cluster.Leader));
-                leader.Start(isFounder: false);
-                await cluster.DelayAsync(5000);
-            }
-        },
-        settings: new GroupSettings { TrailingEntries = 0 });
+                    await cluster.Leader.ReadAsync(ReadConsistency.Linearizable);
+                    Assert.Equal(confirmed, Counter(cluster.Leader));
+                    leader.Start(isFounder: false);
+                    await cluster.DelayAsync(5000);
+                }
+            },
+            settings: new GroupSettings { TrailingEntries = 0 }
+        );
 
     // Seed 30219 of the full-node simulation.
     [Fact]
-    public void A_full_and_slow_disk_causes_no_busy_loop() => PlayOnFullDisk(async (cluster, follower, _) =>
-    {
-        follower.FlushTime = TimeSpan.FromMilliseconds(1300);
-        await cluster.Leader.WriteAsync(Large);
-        long before = cluster.World.Steps;
+    public void A_full_and_slow_disk_causes_no_busy_loop() =>
+        PlayOnFullDisk(
+            async (cluster, follower, _) =>
+            {
+                follower.FlushTime = TimeSpan.FromMilliseconds(1300);
+                await cluster.Leader.WriteAsync(Large);
+                long before = cluster.World.Steps;
 
-        await cluster.DelayAsync(3000);
+                await cluster.DelayAsync(3000);
 
-        Assert.InRange(cluster.World.Steps - before, 0, 20_000);
-    });
-
-    [Fact]
-    public void A_leader_whose_state_disk_is_full_hands_over() => PlayWithStates(async (cluster, machines) =>
-    {
-        TestNode full = cluster.Leader;
-        machines(full).IsDiskFull = true;
-
-        await cluster.UntilAsync(() => cluster.Nodes.Any(node => node != full && node.Actor.View.Role == Role.Leader));
-
-        await cluster.Leader.WriteAsync("by another");
-        Assert.True(full.Actor.IsDiskFull);
-        await cluster.UntilAsync(() => machines(full).Calls.Count == 1);
-    });
+                Assert.InRange(cluster.World.Steps - before, 0, 20_000);
+            }
+        );
 
     [Fact]
-    public void Writes_are_rejected_while_all_state_disks_are_full() => PlayWithStates(async (cluster, machines) =>
-    {
-        foreach (TestNode node in cluster.Nodes)
-        {
-            machines(node).IsDiskFull = true;
-        }
+    public void A_leader_whose_state_disk_is_full_hands_over() =>
+        PlayWithStates(
+            async (cluster, machines) =>
+            {
+                TestNode full = cluster.Leader;
+                machines(full).IsDiskFull = true;
 
-        await cluster.UntilAsync(() => cluster.Nodes.All(static node => node.Actor.IsDiskFull));
-        await cluster.DelayAsync(3000);
-        RejectedException refused = await Assert.ThrowsAsync<RejectedException>(() => cluster.Leader.WriteAsync("x"));
-        Assert.Equal(RejectReason.DiskFull, refused.Reason);
-        await cluster.Leader.WriteAsync("delete x");
+                await cluster.UntilAsync(() =>
+                    cluster.Nodes.Any(node => node != full && node.Actor.View.Role == Role.Leader)
+                );
 
-        foreach (TestNode node in cluster.Nodes)
-        {
-            machines(node).IsDiskFull = false;
-        }
+                await cluster.Leader.WriteAsync("by another");
+                Assert.True(full.Actor.IsDiskFull);
+                await cluster.UntilAsync(() => machines(full).Calls.Count == 1);
+            }
+        );
 
-        await cluster.UntilAsync(() => !cluster.Nodes.Any(static node => node.Actor.IsDiskFull));
-        await cluster.Leader.WriteAsync("y");
-    });
+    [Fact]
+    public void Writes_are_rejected_while_all_state_disks_are_full() =>
+        PlayWithStates(
+            async (cluster, machines) =>
+            {
+                foreach (TestNode node in cluster.Nodes)
+                {
+                    machines(node).IsDiskFull = true;
+                }
 
-    private static void PlayWithStates(Func<TestCluster, Func<TestNode, TestDiskMachine>, Task> story) => TestCluster.Play(
-        3,
-        async cluster =>
+                await cluster.UntilAsync(() => cluster.Nodes.All(static node => node.Actor.IsDiskFull));
+                await cluster.DelayAsync(3000);
+                RejectedException refused = await Assert.ThrowsAsync<RejectedException>(() =>
+                    cluster.Leader.WriteAsync("x")
+                );
+                Assert.Equal(RejectReason.DiskFull, refused.Reason);
+                await cluster.Leader.WriteAsync("delete x");
+
+                foreach (TestNode node in cluster.Nodes)
+                {
+                    machines(node).IsDiskFull = false;
+                }
+
+                await cluster.UntilAsync(() => !cluster.Nodes.Any(static node => node.Actor.IsDiskFull));
+                await cluster.Leader.WriteAsync("y");
+            }
+        );
+
+    private static void PlayWithStates(Func<TestCluster, Func<TestNode, TestDiskMachine>, Task> story) =>
+        TestCluster.Play(3, async cluster =>
         {
             foreach (TestNode node in cluster.Nodes)
             {
@@ -202,36 +237,38 @@ public sealed class FullDiskTests
             await story(cluster, static node => (TestDiskMachine)node.MachineMade!);
         });
 
-    private static void PlayOnFullDisk(Func<TestCluster, TestNode, SimulatedDisk, Task> story) => TestCluster.Play(
-        3,
-        async cluster =>
-        {
-            var disk = new SimulatedDisk(new SeededRandom(1));
-            TestNode follower = cluster.Nodes[1];
-            follower.Disk = disk;
-            foreach (TestNode node in cluster.Nodes)
+    private static void PlayOnFullDisk(Func<TestCluster, TestNode, SimulatedDisk, Task> story) =>
+        TestCluster.Play(
+            3,
+            async cluster =>
             {
-                node.Machines = () => new CountingMachine();
-            }
+                var disk = new SimulatedDisk(new SeededRandom(1));
+                TestNode follower = cluster.Nodes[1];
+                follower.Disk = disk;
+                foreach (TestNode node in cluster.Nodes)
+                {
+                    node.Machines = () => new CountingMachine();
+                }
 
-            await cluster.StartAllAsync();
-            await cluster.DelayAsync(1000);
-            disk.QuotaBytes = disk.UsedBytes;
-            while (!follower.Actor.LacksSpace)
-            {
-                await cluster.Leader.WriteAsync(Large);
-            }
+                await cluster.StartAllAsync();
+                await cluster.DelayAsync(1000);
+                disk.QuotaBytes = disk.UsedBytes;
+                while (!follower.Actor.LacksSpace)
+                {
+                    await cluster.Leader.WriteAsync(Large);
+                }
 
-            // More entries arrive and queue up after the failed write.
-            for (int i = 0; i < 10; i++)
-            {
-                await cluster.Leader.WriteAsync(Large);
-            }
+                // More entries arrive and queue up after the failed write.
+                for (int i = 0; i < 10; i++)
+                {
+                    await cluster.Leader.WriteAsync(Large);
+                }
 
-            Assert.True(follower.Actor.IsDiskFull);
-            await story(cluster, follower, disk);
-        },
-        settings: new GroupSettings { TrailingEntries = 0 });
+                Assert.True(follower.Actor.IsDiskFull);
+                await story(cluster, follower, disk);
+            },
+            settings: new GroupSettings { TrailingEntries = 0 }
+        );
 
     private static int Counter(TestNode node) => ((CountingMachine)node.MachineMade!).Count;
 }

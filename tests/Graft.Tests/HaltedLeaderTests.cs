@@ -40,18 +40,20 @@ public sealed class HaltedLeaderTests
         });
 
     [Fact]
-    public void A_transfer_to_a_halted_node_is_refused_with_the_reason() => NodeWorld.Play(async world =>
-    {
-        await StartAsync(world, "b");
-        GraftNode halted = world.Nodes["b"];
+    public void A_transfer_to_a_halted_node_is_refused_with_the_reason() =>
+        NodeWorld.Play(async world =>
+        {
+            await StartAsync(world, "b");
+            GraftNode halted = world.Nodes["b"];
 
-        RejectedException refused = await Assert.ThrowsAsync<RejectedException>(
-            () => halted.Group().TransferLeadershipAsync(halted.Id, default, CancellationToken.None));
+            RejectedException refused = await Assert.ThrowsAsync<RejectedException>(() =>
+                halted.Group().TransferLeadershipAsync(halted.Id, default, CancellationToken.None)
+            );
 
-        string reason = $"{halted.Id} can't lead g1: its state machine has halted";
-        Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
-        Assert.Same(world.Nodes["a"], world.Leader);
-    });
+            string reason = $"{halted.Id} can't lead g1: its state machine has halted";
+            Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
+            Assert.Same(world.Nodes["a"], world.Leader);
+        });
 
     [Fact]
     public void The_only_node_that_can_apply_entries_neither_steps_down_nor_is_removed() =>
@@ -59,10 +61,12 @@ public sealed class HaltedLeaderTests
         {
             await StartAsync(world, "b", "c");
 
-            GraftException stepDown =
-                await Assert.ThrowsAsync<RejectedException>(() => DepartAsync(world, "step down"));
-            GraftException removal =
-                await Assert.ThrowsAsync<MembershipRefusedException>(() => DepartAsync(world, "remove"));
+            GraftException stepDown = await Assert.ThrowsAsync<RejectedException>(() =>
+                DepartAsync(world, "step down")
+            );
+            GraftException removal = await Assert.ThrowsAsync<MembershipRefusedException>(() =>
+                DepartAsync(world, "remove")
+            );
 
             Assert.Contains("has halted", stepDown.Message, StringComparison.Ordinal);
             Assert.Contains("has halted", removal.Message, StringComparison.Ordinal);
@@ -70,57 +74,60 @@ public sealed class HaltedLeaderTests
         });
 
     [Fact]
-    public void A_leader_whose_clock_is_ahead_does_not_hand_over_to_a_halted_node() => NodeWorld.Play(async world =>
-    {
-        var clocks = new List<SkewedTime>();
-        world.Clock = time =>
+    public void A_leader_whose_clock_is_ahead_does_not_hand_over_to_a_halted_node() =>
+        NodeWorld.Play(async world =>
         {
-            clocks.Add(new SkewedTime(time, TimeSpan.Zero));
-            return clocks[^1];
-        };
-        await StartAsync(world, "b", "c");
-        Term before = (await world.Leader.Group().StatusAsync()).Term;
+            var clocks = new List<SkewedTime>();
+            world.Clock = time =>
+            {
+                clocks.Add(new SkewedTime(time, TimeSpan.Zero));
+                return clocks[^1];
+            };
+            await StartAsync(world, "b", "c");
+            Term before = (await world.Leader.Group().StatusAsync()).Term;
 
-        clocks[0].Skew = TimeSpan.FromHours(1);
-        for (int i = 0; i < 15; i++)
-        {
-            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
-            await NodeWorld.WriteAsync(world.Nodes["a"], "x");
-        }
+            clocks[0].Skew = TimeSpan.FromHours(1);
+            for (int i = 0; i < 15; i++)
+            {
+                await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+                await NodeWorld.WriteAsync(world.Nodes["a"], "x");
+            }
 
-        Assert.Equal(before, (await world.Leader.Group().StatusAsync()).Term);
-    });
+            Assert.Equal(before, (await world.Leader.Group().StatusAsync()).Term);
+        });
 
     [Fact]
-    public void A_halted_node_with_the_only_complete_log_wins_and_hands_over_at_once() => NodeWorld.Play(async world =>
-    {
-        await StartAsync(world, "b");
-        GraftNode healthy = world.Nodes["c"];
-        world.Network.Cut("a", "c");
-        await NodeWorld.WriteAsync(world.Nodes["a"], "missed");
-        world.Silence("a");
-        TimeSpan crashed = world.World.Time.Elapsed;
-        await world.World.UntilAsync(() => healthy.Group().Leader is null, "the leader is missed");
+    public void A_halted_node_with_the_only_complete_log_wins_and_hands_over_at_once() =>
+        NodeWorld.Play(async world =>
+        {
+            await StartAsync(world, "b");
+            GraftNode healthy = world.Nodes["c"];
+            world.Network.Cut("a", "c");
+            await NodeWorld.WriteAsync(world.Nodes["a"], "missed");
+            world.Silence("a");
+            TimeSpan crashed = world.World.Time.Elapsed;
+            await world.World.UntilAsync(() => healthy.Group().Leader is null, "the leader is missed");
 
-        string answer = await NodeWorld.WriteAsync(healthy, "after");
+            string answer = await NodeWorld.WriteAsync(healthy, "after");
 
-        Assert.Equal("3:after", answer);
-        Assert.True(healthy.Group().IsLeader);
-        Assert.InRange(world.World.Time.Elapsed - crashed, TimeSpan.Zero, new NodeOptions().ElectionTimeout * 5);
-    });
+            Assert.Equal("3:after", answer);
+            Assert.True(healthy.Group().IsLeader);
+            Assert.InRange(world.World.Time.Elapsed - crashed, TimeSpan.Zero, new NodeOptions().ElectionTimeout * 5);
+        });
 
     [Fact]
-    public void Leadership_does_not_circulate_quickly_when_all_nodes_have_halted() => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        Term before = (await world.Leader.Group().StatusAsync()).Term;
-        world.Machines.Values.ToList().ForEach(static machine => machine.Poison = Poison);
+    public void Leadership_does_not_circulate_quickly_when_all_nodes_have_halted() =>
+        NodeWorld.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            Term before = (await world.Leader.Group().StatusAsync()).Term;
+            world.Machines.Values.ToList().ForEach(static machine => machine.Poison = Poison);
 
-        await Assert.ThrowsAnyAsync<GraftException>(() => NodeWorld.WriteAsync(world.Leader, Poison));
-        await world.World.DelayAsync(TimeSpan.FromSeconds(8));
+            await Assert.ThrowsAnyAsync<GraftException>(() => NodeWorld.WriteAsync(world.Leader, Poison));
+            await world.World.DelayAsync(TimeSpan.FromSeconds(8));
 
-        Assert.InRange((await world.Leader.Group().StatusAsync()).Term.Value - before.Value, 0UL, 3UL);
-    });
+            Assert.InRange((await world.Leader.Group().StatusAsync()).Term.Value - before.Value, 0UL, 3UL);
+        });
 
     // Starts three nodes, of which "a" leads, and halts the named followers.
     private static async Task StartAsync(NodeWorld world, params string[] halted)

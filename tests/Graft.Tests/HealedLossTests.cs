@@ -13,69 +13,80 @@ public sealed class HealedLossTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_repaired_node_votes_after_power_loss(bool isWrittenAfterHealing) => NodeWorld.Play(async world =>
-    {
-        (string damaged, string sound, string leader) = await StartAsync(world);
-        await LoseLogAsync(world, damaged, leader);
-        await world.World.DelayAsync(TimeSpan.FromMinutes(1));
-        Assert.DoesNotContain("lost", string.Join(' ', (await world.Nodes[damaged].StatusAsync()).Explain()), StringComparison.OrdinalIgnoreCase);
-        if (isWrittenAfterHealing)
+    public void A_repaired_node_votes_after_power_loss(bool isWrittenAfterHealing) =>
+        NodeWorld.Play(async world =>
         {
-            await NodeWorld.WriteAsync(world.Leader, "one more");
-            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
-        }
+            (string damaged, string sound, string leader) = await StartAsync(world);
+            await LoseLogAsync(world, damaged, leader);
+            await world.World.DelayAsync(TimeSpan.FromMinutes(1));
+            Assert.DoesNotContain(
+                "lost",
+                string.Join(' ', (await world.Nodes[damaged].StatusAsync()).Explain()),
+                StringComparison.OrdinalIgnoreCase
+            );
+            if (isWrittenAfterHealing)
+            {
+                await NodeWorld.WriteAsync(world.Leader, "one more");
+                await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            }
 
-        await CutPowerAsync(world);
-        await world.StartAsync(damaged);
-        await world.StartAsync(sound);
+            await CutPowerAsync(world);
+            await world.StartAsync(damaged);
+            await world.StartAsync(sound);
 
-        await world.World.UntilAsync(() => world.Nodes.Values.Any(static node => node.Group().IsLeader), "one of the two leads");
-    });
+            await world.World.UntilAsync(
+                () => world.Nodes.Values.Any(static node => node.Group().IsLeader),
+                "one of the two leads"
+            );
+        });
 
     [Fact]
-    public void A_repaired_node_is_eligible_for_recovery_at_once() => NodeWorld.Play(async world =>
-    {
-        (string damaged, _, string leader) = await StartAsync(world);
-        await LoseLogAsync(world, damaged, leader);
-        await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+    public void A_repaired_node_is_eligible_for_recovery_at_once() =>
+        NodeWorld.Play(async world =>
+        {
+            (string damaged, _, string leader) = await StartAsync(world);
+            await LoseLogAsync(world, damaged, leader);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
 
-        Assert.Null(WhyUnfit(world, damaged));
-    });
+            Assert.Null(WhyUnfit(world, damaged));
+        });
 
     // The leader does not change, there are no writes, and the node has all entries.
     [Fact]
-    public void An_unrecorded_repair_is_recorded_at_the_next_start() => NodeWorld.Play(async world =>
-    {
-        (string damaged, _, string leader) = await StartAsync(world);
-        await LoseLogAsync(world, damaged, leader);
-        await world.World.DelayAsync(TimeSpan.FromSeconds(1));
-        await world.StopAsync(damaged);
-        NoteLoss(world.Disks[damaged], world.Nodes[leader].Cluster);
-        Assert.NotNull(WhyUnfit(world, damaged));
+    public void An_unrecorded_repair_is_recorded_at_the_next_start() =>
+        NodeWorld.Play(async world =>
+        {
+            (string damaged, _, string leader) = await StartAsync(world);
+            await LoseLogAsync(world, damaged, leader);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            await world.StopAsync(damaged);
+            NoteLoss(world.Disks[damaged], world.Nodes[leader].Cluster);
+            Assert.NotNull(WhyUnfit(world, damaged));
 
-        await world.StartAsync(damaged, leader);
-        await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            await world.StartAsync(damaged, leader);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
 
-        Assert.True(world.Nodes[leader].Group().IsLeader);
-        Assert.Null(WhyUnfit(world, damaged));
-    });
+            Assert.True(world.Nodes[leader].Group().IsLeader);
+            Assert.Null(WhyUnfit(world, damaged));
+        });
 
     // The node was demoted to a learner after it joined, so its options do not reflect its role.
     [Fact]
-    public void A_node_without_its_log_starts_though_its_seed_is_gone() => NodeWorld.Play(async world =>
-    {
-        (string damaged, _, string leader) = await StartAsync(world);
-        await world.StartAsync("gone", leader);
-        NodeId gone = world.Nodes["gone"].Id;
-        Roster roster = world.Nodes[leader].Group().Roster;
-        await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Demote(world.Nodes[damaged].Id)));
-        await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(gone)));
-        await world.StopAsync("gone");
+    public void A_node_without_its_log_starts_though_its_seed_is_gone() =>
+        NodeWorld.Play(async world =>
+        {
+            (string damaged, _, string leader) = await StartAsync(world);
+            await world.StartAsync("gone", leader);
+            NodeId gone = world.Nodes["gone"].Id;
+            Roster roster = world.Nodes[leader].Group().Roster;
+            await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Demote(world.Nodes[damaged].Id)));
+            await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(gone)));
+            await world.StopAsync("gone");
 
-        await LoseLogAsync(world, damaged, "gone");
+            await LoseLogAsync(world, damaged, "gone");
 
-        Assert.Equal(NodeOrigin.Joined, world.Nodes[damaged].Origin);
-    });
+            Assert.Equal(NodeOrigin.Joined, world.Nodes[damaged].Origin);
+        });
 
     private static async Task<(string Damaged, string Sound, string Leader)> StartAsync(NodeWorld world)
     {
@@ -85,7 +96,10 @@ public sealed class HealedLossTests
             await NodeWorld.WriteAsync(world.Leader, $"c{i}");
         }
 
-        string[] followers = [.. world.Nodes.Where(static pair => !pair.Value.Group().IsLeader).Select(static pair => pair.Key)];
+        string[] followers =
+        [
+            .. world.Nodes.Where(static pair => !pair.Value.Group().IsLeader).Select(static pair => pair.Key),
+        ];
         return (followers[0], followers[1], world.Nodes.Keys.Single(name => !followers.Contains(name)));
     }
 
@@ -105,7 +119,17 @@ public sealed class HealedLossTests
     // Simulates a process killed after the repair finished but before it was recorded.
     private static void NoteLoss(MemoryDisk disk, ClusterId cluster)
     {
-        using WriteAheadLog log = WriteAheadLog.Open(disk, new LogOptions { Cluster = cluster, Node = LogTools.Describe(disk).Node!.Value, Holder = "a test", Salt = 0, SegmentBytes = 1 << 20 });
+        using WriteAheadLog log = WriteAheadLog.Open(
+            disk,
+            new LogOptions
+            {
+                Cluster = cluster,
+                Node = LogTools.Describe(disk).Node!.Value,
+                Holder = "a test",
+                Salt = 0,
+                SegmentBytes = 1 << 20,
+            }
+        );
         var write = new LogWrite();
         write.Begin(GraftNode.DefaultGroup);
         write.Lost = new LostEntries(null);
@@ -115,7 +139,10 @@ public sealed class HealedLossTests
 
     private static async Task CutPowerAsync(NodeWorld world)
     {
-        Dictionary<string, MemoryDisk> left = world.Disks.ToDictionary(static pair => pair.Key, static pair => NodeWorld.CopyOf(pair.Value));
+        Dictionary<string, MemoryDisk> left = world.Disks.ToDictionary(
+            static pair => pair.Key,
+            static pair => NodeWorld.CopyOf(pair.Value)
+        );
         foreach (string name in world.Nodes.Keys.ToArray())
         {
             await world.StopAsync(name);
@@ -128,5 +155,8 @@ public sealed class HealedLossTests
     }
 
     private static string? WhyUnfit(NodeWorld world, string name) =>
-        ClusterRecovery.Inspect(NodeWorld.CopyOf(world.Disks[name])).Single(static state => state.Group == GraftNode.DefaultGroup).WhyNot;
+        ClusterRecovery
+            .Inspect(NodeWorld.CopyOf(world.Disks[name]))
+            .Single(static state => state.Group == GraftNode.DefaultGroup)
+            .WhyNot;
 }

@@ -21,12 +21,20 @@ public sealed class HostingTests
     [InlineData("127.0.0.1:0", null, true)]
     public void A_wildcard_listener_must_advertise(string listen, string? advertised, bool isRight)
     {
-        var options = new GraftOptions { DataDirectory = "data", Listen = listen, Advertised = advertised };
+        var options = new GraftOptions
+        {
+            DataDirectory = "data",
+            Listen = listen,
+            Advertised = advertised,
+        };
 
         ValidateOptionsResult result = new GraftOptionsValidator().Validate(null, options);
 
         Assert.Equal(isRight, result.Succeeded);
-        Assert.Equal(!isRight, result.FailureMessage?.StartsWith("Advertised must say", StringComparison.Ordinal) == true);
+        Assert.Equal(
+            !isRight,
+            result.FailureMessage?.StartsWith("Advertised must say", StringComparison.Ordinal) == true
+        );
     }
 
     [Theory]
@@ -41,9 +49,14 @@ public sealed class HostingTests
     [InlineData("Graft:electionTimeout", "00:00:00.2", null)]
     public void Settings_the_binder_would_ignore_are_reported(string key, string value, string? expected)
     {
-        IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection([new KeyValuePair<string, string?>(key, value)]).Build();
+        IConfiguration configuration = new ConfigurationBuilder()
+            .AddInMemoryCollection([new KeyValuePair<string, string?>(key, value)])
+            .Build();
 
-        ValidateOptionsResult result = new GraftSectionValidator(configuration.GetSection("Graft")).Validate(null, new GraftOptions());
+        ValidateOptionsResult result = new GraftSectionValidator(configuration.GetSection("Graft")).Validate(
+            null,
+            new GraftOptions()
+        );
 
         Assert.Equal(expected is null, result.Succeeded);
         Assert.Contains(expected ?? "", result.FailureMessage ?? "", StringComparison.Ordinal);
@@ -52,7 +65,12 @@ public sealed class HostingTests
     [Fact]
     public void The_client_connection_limit_is_configurable()
     {
-        Assert.Equal(7, new GraftOptions { DataDirectory = "data", ClientConnectionsMax = 7 }.ToNodeOptions().ClientConnectionsMax);
+        Assert.Equal(
+            7,
+            new GraftOptions { DataDirectory = "data", ClientConnectionsMax = 7 }
+                .ToNodeOptions()
+                .ClientConnectionsMax
+        );
         Assert.Throws<ArgumentException>(() => new NodeOptions { ClientConnectionsMax = 0 }.Validate(hasDisk: true));
     }
 
@@ -62,14 +80,16 @@ public sealed class HostingTests
         PropertyInfo[] properties = typeof(TlsOptions).GetProperties();
         Dictionary<string, string?> section = properties.ToDictionary(
             static property => $"Tls:{property.Name}",
-            static string? (property) => property.PropertyType == typeof(bool) ? bool.TrueString : property.Name);
+            static string? (property) => property.PropertyType == typeof(bool) ? bool.TrueString : property.Name
+        );
 
         TlsOptions? tls = Bind(section).Tls;
 
         Assert.All(properties, property => Assert.Equal(section[$"Tls:{property.Name}"], $"{property.GetValue(tls)}"));
         Assert.Equal(
             [nameof(GraftOptions.ConfigureNode)],
-            typeof(GraftOptions).GetProperties().Select(static property => property.Name).Except(GraftSection.Names));
+            typeof(GraftOptions).GetProperties().Select(static property => property.Name).Except(GraftSection.Names)
+        );
     }
 
     [Theory]
@@ -98,30 +118,43 @@ public sealed class HostingTests
     {
         Dictionary<string, string?> section = new()
         {
-            ["DataDirectory"] = "data", ["Listen"] = "n1:1", ["Advertised"] = "n2:2", ["Join:0"] = "n3:3",
+            ["DataDirectory"] = "data",
+            ["Listen"] = "n1:1",
+            ["Advertised"] = "n2:2",
+            ["Join:0"] = "n3:3",
             ["Tls:CertificatePath"] = "node.pem",
         };
         List<string> inCode = [];
         var usual = new NodeOptions();
         string[] done = [.. section.Keys.Select(static key => key.Split(':')[0])];
-        foreach (PropertyInfo option in typeof(NodeOptions).GetProperties().Where(option => !done.Contains(option.Name)))
+        foreach (
+            PropertyInfo option in typeof(NodeOptions).GetProperties().Where(option => !done.Contains(option.Name))
+        )
         {
             string? other = option.GetValue(usual) switch
             {
                 bool flag when option.Name != nameof(NodeOptions.Found) => $"{!flag}",
-                int or long or ulong => $"{Convert.ToInt64(option.GetValue(usual), CultureInfo.InvariantCulture) - 4096}",
+                int or long or ulong =>
+                    $"{Convert.ToInt64(option.GetValue(usual), CultureInfo.InvariantCulture) - 4096}",
                 TimeSpan time => $"{(time == TimeSpan.MaxValue ? TimeSpan.Zero : time) + TimeSpan.FromSeconds(1)}",
                 MemberKind => nameof(MemberKind.Learner),
                 null when option.PropertyType == typeof(string) => "n",
                 _ => null,
             };
-            (other is null ? inCode : section.TryAdd(option.Name, other) ? [] : inCode).Add(option.Name);
+            (
+                other is null ? inCode
+                : section.TryAdd(option.Name, other) ? []
+                : inCode
+            ).Add(option.Name);
         }
 
         section[nameof(NodeOptions.ClientConnectionsMax)] = "7";
         IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection(section).Build();
-        using ServiceProvider host = new ServiceCollection().AddGraft<Machine, string, string>(configuration)
-            .Configure<GraftOptions>(static options => options.ConfigureNode = static node => node.Groups.Add(new GroupId(9)))
+        using ServiceProvider host = new ServiceCollection()
+            .AddGraft<Machine, string, string>(configuration)
+            .Configure<GraftOptions>(static options =>
+                options.ConfigureNode = static node => node.Groups.Add(new GroupId(9))
+            )
             .BuildServiceProvider();
 
         NodeOptions told = host.GetRequiredService<IOptions<GraftOptions>>().Value.ToNodeOptions();
@@ -131,10 +164,15 @@ public sealed class HostingTests
         Assert.Equal([new GroupId(9)], told.Groups);
         Assert.Equal([NodeAddress.Parse("n3:3")], told.Join);
         Assert.Equal("node.pem", told.Tls?.CertificatePath);
-        foreach (PropertyInfo option in typeof(NodeOptions).GetProperties().Where(option => section.ContainsKey(option.Name)))
+        foreach (
+            PropertyInfo option in typeof(NodeOptions).GetProperties().Where(option => section.ContainsKey(option.Name))
+        )
         {
             string value = Convert.ToString(option.GetValue(told), CultureInfo.InvariantCulture)!;
-            Assert.True(value == section[option.Name], $"{option.Name} is {value}, and the section says {section[option.Name]}");
+            Assert.True(
+                value == section[option.Name],
+                $"{option.Name} is {value}, and the section says {section[option.Name]}"
+            );
         }
     }
 
@@ -144,7 +182,9 @@ public sealed class HostingTests
         IConfiguration section = new ConfigurationBuilder().Build();
         IServiceCollection services = new ServiceCollection().AddGraft<Machine, string, string>(section);
 
-        InvalidOperationException refused = Assert.Throws<InvalidOperationException>(() => services.AddGraft<Machine, string, string>(section));
+        InvalidOperationException refused = Assert.Throws<InvalidOperationException>(() =>
+            services.AddGraft<Machine, string, string>(section)
+        );
 
         Assert.StartsWith("AddGraft was called before", refused.Message, StringComparison.Ordinal);
     }
@@ -156,10 +196,12 @@ public sealed class HostingTests
             .AddGraftGroup(new GroupId(2), static _ => new TestMachine())
             .AddGraft(new ConfigurationBuilder().Build());
 
-        Assert.Throws<InvalidOperationException>(
-            () => services.AddGraftGroup(new GroupId(2), static _ => new TestMachine()));
-        Assert.Throws<ArgumentException>(
-            () => services.AddGraftGroup(GraftNode.DefaultGroup, static _ => new TestMachine()));
+        Assert.Throws<InvalidOperationException>(() =>
+            services.AddGraftGroup(new GroupId(2), static _ => new TestMachine())
+        );
+        Assert.Throws<ArgumentException>(() =>
+            services.AddGraftGroup(GraftNode.DefaultGroup, static _ => new TestMachine())
+        );
     }
 
     [Fact]
@@ -179,12 +221,21 @@ public sealed class HostingTests
     [Fact]
     public async Task A_host_that_has_health_checks_has_those_of_its_node_by_their_tags()
     {
-        await using ServiceProvider host = new ServiceCollection().AddLogging().AddGraft<Machine, string, string>(new ConfigurationBuilder().Build())
-            .AddHealthChecks().Services.BuildServiceProvider();
+        await using ServiceProvider host = new ServiceCollection()
+            .AddLogging()
+            .AddGraft<Machine, string, string>(new ConfigurationBuilder().Build())
+            .AddHealthChecks()
+            .Services.BuildServiceProvider();
         HealthCheckService checks = host.GetRequiredService<HealthCheckService>();
 
-        HealthReport live = await checks.CheckHealthAsync(static check => check.Tags.Contains("live"), TestContext.Current.CancellationToken);
-        HealthReport ready = await checks.CheckHealthAsync(static check => check.Tags.Contains("ready"), TestContext.Current.CancellationToken);
+        HealthReport live = await checks.CheckHealthAsync(
+            static check => check.Tags.Contains("live"),
+            TestContext.Current.CancellationToken
+        );
+        HealthReport ready = await checks.CheckHealthAsync(
+            static check => check.Tags.Contains("ready"),
+            TestContext.Current.CancellationToken
+        );
 
         Assert.Equal(("graft-live", HealthStatus.Healthy), (live.Entries.Single().Key, live.Status));
         Assert.Equal(("graft-ready", HealthStatus.Unhealthy), (ready.Entries.Single().Key, ready.Status));
@@ -196,11 +247,15 @@ public sealed class HostingTests
     public async Task Calls_are_refused_once_the_host_has_started_if_the_node_can_not_start()
     {
         using var lifetime = new Lifetime();
-        await using ServiceProvider host = new ServiceCollection().AddLogging().AddSingleton<IHostApplicationLifetime>(lifetime)
-            .AddGraft<Machine, string, string>(new ConfigurationBuilder().Build()).BuildServiceProvider();
+        await using ServiceProvider host = new ServiceCollection()
+            .AddLogging()
+            .AddSingleton<IHostApplicationLifetime>(lifetime)
+            .AddGraft<Machine, string, string>(new ConfigurationBuilder().Build())
+            .BuildServiceProvider();
         int exitCode = Environment.ExitCode;
         IHostedService service = host.GetRequiredService<IHostedService>();
-        Task<GraftNode> waiting = host.GetRequiredService<RaftNode<Machine, string, string>>().StartedAsync(TestContext.Current.CancellationToken);
+        Task<GraftNode> waiting = host.GetRequiredService<RaftNode<Machine, string, string>>()
+            .StartedAsync(TestContext.Current.CancellationToken);
 
         await service.StartAsync(TestContext.Current.CancellationToken);
 
@@ -215,27 +270,28 @@ public sealed class HostingTests
     }
 
     [Fact]
-    public void The_client_limit_does_not_apply_to_members() => NodeWorld.Play(async world =>
-    {
-        world.Configure = static (_, options) => options.ClientConnectionsMax = 1;
-        await world.StartAsync("a");
-        await world.StartAsync("b", "a");
-        await world.StopAsync("b");
-        await using CallConnection client = await OpenAsync(world);
+    public void The_client_limit_does_not_apply_to_members() =>
+        NodeWorld.Play(async world =>
+        {
+            world.Configure = static (_, options) => options.ClientConnectionsMax = 1;
+            await world.StartAsync("a");
+            await world.StartAsync("b", "a");
+            await world.StopAsync("b");
+            await using CallConnection client = await OpenAsync(world);
 
-        HelloRefusedException busy = await Assert.ThrowsAsync<HelloRefusedException>(() => OpenAsync(world));
-        GraftNode again = await world.StartAsync("b");
+            HelloRefusedException busy = await Assert.ThrowsAsync<HelloRefusedException>(() => OpenAsync(world));
+            GraftNode again = await world.StartAsync("b");
 
-        Assert.Equal(RefusalCode.Busy, busy.Refusal.Code);
-        Assert.Equal("1:x", await NodeWorld.WriteAsync(again, "x"));
+            Assert.Equal(RefusalCode.Busy, busy.Refusal.Code);
+            Assert.Equal("1:x", await NodeWorld.WriteAsync(again, "x"));
 
-        // A joining node counts as a client until it is a member.
-        Task<GraftNode> joining = world.StartAsync("c", "a");
-        await world.World.DelayAsync(TimeSpan.FromSeconds(5));
-        Assert.False(joining.IsCompleted);
-        await client.DisposeAsync();
-        await joining;
-    });
+            // A joining node counts as a client until it is a member.
+            Task<GraftNode> joining = world.StartAsync("c", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            Assert.False(joining.IsCompleted);
+            await client.DisposeAsync();
+            await joining;
+        });
 
     private static GraftOptions Bind(Dictionary<string, string?> section)
     {
@@ -245,7 +301,15 @@ public sealed class HostingTests
     }
 
     private static Task<CallConnection> OpenAsync(NodeWorld world) =>
-        CallConnection.OpenAsync(new CallConnectionOptions(), world.Network.At("client"), NodeWorld.At("a"), world.World.Time, CancellationToken.None).AsTask();
+        CallConnection
+            .OpenAsync(
+                new CallConnectionOptions(),
+                world.Network.At("client"),
+                NodeWorld.At("a"),
+                world.World.Time,
+                CancellationToken.None
+            )
+            .AsTask();
 
     private sealed class Lifetime : IHostApplicationLifetime, IDisposable
     {
@@ -273,12 +337,8 @@ public sealed class HostingTests
     {
         public string Apply(string command, AppliedAt at) => command;
 
-        public void Save(Stream snapshot)
-        {
-        }
+        public void Save(Stream snapshot) { }
 
-        public void Load(Stream snapshot)
-        {
-        }
+        public void Load(Stream snapshot) { }
     }
 }

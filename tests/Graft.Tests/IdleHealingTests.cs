@@ -7,37 +7,51 @@ public sealed class IdleHealingTests
 {
     // The node does not campaign and knows no peers, so it sends no messages.
     [Fact]
-    public void A_quiesced_leader_repairs_a_wiped_bootstrap_node() => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        await NodeWorld.WriteAsync(world.Leader, "c0");
-        await LoseLogAsync(world, "a");
-        await world.World.UntilAsync(() => world.Nodes.Values.Any(static node => node.Group().IsLeader), "the others have a leader");
-        await world.World.DelayAsync(TimeSpan.FromMinutes(1));
+    public void A_quiesced_leader_repairs_a_wiped_bootstrap_node() =>
+        NodeWorld.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            await NodeWorld.WriteAsync(world.Leader, "c0");
+            await LoseLogAsync(world, "a");
+            await world.World.UntilAsync(
+                () => world.Nodes.Values.Any(static node => node.Group().IsLeader),
+                "the others have a leader"
+            );
+            await world.World.DelayAsync(TimeSpan.FromMinutes(1));
 
-        await world.StartAsync("a");
+            await world.StartAsync("a");
 
-        await world.World.UntilAsync(() => world.Machines["a"].Applied.Count == 1, "it has everything again");
-    });
+            await world.World.UntilAsync(() => world.Machines["a"].Applied.Count == 1, "it has everything again");
+        });
 
     [Theory]
     [InlineData(MemberKind.Voter)]
     [InlineData(MemberKind.Learner)]
-    public void A_node_that_lost_its_log_keeps_its_role(MemberKind cameAs) => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        world.Configure = (_, options) => options.JoinAs = cameAs;
-        GraftNode changed = await world.StartAsync("d", "a");
-        await world.Leader.Group().ChangeMembersAsync(cameAs == MemberKind.Voter ? MembershipChange.None.Demote(changed.Id) : MembershipChange.None.Promote(changed.Id));
-        await NodeWorld.WriteAsync(world.Leader, "c0");
-        await LoseLogAsync(world, "d");
-        TimeSpan began = world.World.Time.Elapsed;
+    public void A_node_that_lost_its_log_keeps_its_role(MemberKind cameAs) =>
+        NodeWorld.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            world.Configure = (_, options) => options.JoinAs = cameAs;
+            GraftNode changed = await world.StartAsync("d", "a");
+            await world
+                .Leader.Group()
+                .ChangeMembersAsync(
+                    cameAs == MemberKind.Voter
+                        ? MembershipChange.None.Demote(changed.Id)
+                        : MembershipChange.None.Promote(changed.Id)
+                );
+            await NodeWorld.WriteAsync(world.Leader, "c0");
+            await LoseLogAsync(world, "d");
+            TimeSpan began = world.World.Time.Elapsed;
 
-        await world.StartAsync("d", "a");
+            await world.StartAsync("d", "a");
 
-        Assert.True(world.World.Time.Elapsed - began < TimeSpan.FromSeconds(30), $"{world.World.Time.Elapsed - began}");
-        await world.World.UntilAsync(() => world.Machines["d"].Applied.Count == 1, "it has everything again");
-    });
+            Assert.True(
+                world.World.Time.Elapsed - began < TimeSpan.FromSeconds(30),
+                $"{world.World.Time.Elapsed - began}"
+            );
+            await world.World.UntilAsync(() => world.Machines["d"].Applied.Count == 1, "it has everything again");
+        });
 
     private static async Task LoseLogAsync(NodeWorld world, string name)
     {

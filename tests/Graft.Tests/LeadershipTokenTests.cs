@@ -7,42 +7,42 @@ public sealed class LeadershipTokenTests
 {
     [Fact]
     public void Delayed_replies_do_not_extend_the_token() => TestCluster.Play(nodes: 3, async cluster =>
-    {
-        TestNode old = await StartAsync(cluster);
-        var delayed = new Queue<Message>();
-        cluster.Catches = message => message.To == old.Id && Keep(delayed, message);
-        await cluster.DelayAsync(400);
-
-        // The followers receive nothing more, while their delayed replies reach the leader one by one.
-        cluster.Catches = message => message.From == old.Id || message.To == old.Id;
-        for (int i = 0; i < 2000 && !cluster.Nodes.Exists(node => node != old && HasToken(node)); i++)
         {
-            if (i % 100 == 0 && delayed.TryDequeue(out Message first) && delayed.TryDequeue(out Message second))
+            TestNode old = await StartAsync(cluster);
+            var delayed = new Queue<Message>();
+            cluster.Catches = message => message.To == old.Id && Keep(delayed, message);
+            await cluster.DelayAsync(400);
+
+            // The followers receive nothing more, while their delayed replies reach the leader one by one.
+            cluster.Catches = message => message.From == old.Id || message.To == old.Id;
+            for (int i = 0; i < 2000 && !cluster.Nodes.Exists(node => node != old && HasToken(node)); i++)
             {
-                TestCluster.Hand(old, first);
-                TestCluster.Hand(old, second);
+                if (i % 100 == 0 && delayed.TryDequeue(out Message first) && delayed.TryDequeue(out Message second))
+                {
+                    TestCluster.Hand(old, first);
+                    TestCluster.Hand(old, second);
+                }
+
+                await cluster.DelayAsync(1);
             }
 
-            await cluster.DelayAsync(1);
-        }
-
-        Assert.NotSame(old, Assert.Single(cluster.Nodes, HasToken));
-    });
+            Assert.NotSame(old, Assert.Single(cluster.Nodes, HasToken));
+        });
 
     [Fact]
     public void The_token_ends_before_the_target_of_a_transfer_can_win() => TestCluster.Play(nodes: 3, async cluster =>
-    {
-        TestNode old = await StartAsync(cluster);
-        TestNode target = cluster.Nodes[1];
-        CancellationToken token = old.Actor.LeadershipToken;
-        cluster.Catches = message => message.To == old.Id;
+        {
+            TestNode old = await StartAsync(cluster);
+            TestNode target = cluster.Nodes[1];
+            CancellationToken token = old.Actor.LeadershipToken;
+            cluster.Catches = message => message.To == old.Id;
 
-        _ = old.Actor.TransferAsync(target.Id, TimeSpan.FromSeconds(1));
-        await target.Actor.LeadAsync(CancellationToken.None);
+            _ = old.Actor.TransferAsync(target.Id, TimeSpan.FromSeconds(1));
+            await target.Actor.LeadAsync(CancellationToken.None);
 
-        Assert.True(token.IsCancellationRequested);
-        Assert.False(HasToken(old));
-    });
+            Assert.True(token.IsCancellationRequested);
+            Assert.False(HasToken(old));
+        });
 
     [Fact]
     public void After_a_failed_transfer_there_is_a_new_token_that_a_late_TimeoutNow_cannot_overlap() =>
@@ -65,32 +65,32 @@ public sealed class LeadershipTokenTests
 
     [Fact]
     public void The_target_has_its_token_when_a_transfer_succeeds() => TestCluster.Play(nodes: 3, async cluster =>
-    {
-        TestNode old = await StartAsync(cluster);
-        TestNode target = cluster.Nodes[1];
+        {
+            TestNode old = await StartAsync(cluster);
+            TestNode target = cluster.Nodes[1];
 
-        TransferResult result = await old.Actor.TransferAsync(target.Id, TimeSpan.FromSeconds(1));
+            TransferResult result = await old.Actor.TransferAsync(target.Id, TimeSpan.FromSeconds(1));
 
-        Assert.Equal(TransferOutcome.Succeeded, result.Outcome);
-        Assert.Same(target, Assert.Single(cluster.Nodes, HasToken));
-    });
+            Assert.Equal(TransferOutcome.Succeeded, result.Outcome);
+            Assert.Same(target, Assert.Single(cluster.Nodes, HasToken));
+        });
 
     [Fact]
     public void A_new_leader_has_its_token_as_soon_as_IsLeader_is_true() => TestCluster.Play(nodes: 3, async cluster =>
-    {
-        TestNode old = await StartAsync(cluster);
-        TestNode target = cluster.Nodes[1];
-        cluster.Catches = message =>
-            message.To == target.Id && message.Kind is MessageKind.AppendEntriesReply or MessageKind.HeartbeatReply;
+        {
+            TestNode old = await StartAsync(cluster);
+            TestNode target = cluster.Nodes[1];
+            cluster.Catches = message =>
+                message.To == target.Id && message.Kind is MessageKind.AppendEntriesReply or MessageKind.HeartbeatReply;
 
-        _ = old.Actor.TransferAsync(target.Id, TimeSpan.FromSeconds(1));
-        await cluster.UntilAsync(() => target.Actor.View.Role == Role.Leader);
-        Assert.Equal((false, false), (target.Actor.IsLeader, HasToken(target)));
+            _ = old.Actor.TransferAsync(target.Id, TimeSpan.FromSeconds(1));
+            await cluster.UntilAsync(() => target.Actor.View.Role == Role.Leader);
+            Assert.Equal((false, false), (target.Actor.IsLeader, HasToken(target)));
 
-        cluster.Catches = null;
-        await cluster.UntilAsync(() => target.Actor.IsLeader);
-        Assert.True(HasToken(target));
-    });
+            cluster.Catches = null;
+            await cluster.UntilAsync(() => target.Actor.IsLeader);
+            Assert.True(HasToken(target));
+        });
 
     [Theory]
     [InlineData(0)]
@@ -107,7 +107,9 @@ public sealed class LeadershipTokenTests
 
             world.Silence("a");
             await world.World.UntilAsync(
-                () => world.Nodes["b"].Group().IsLeader || world.Nodes["c"].Group().IsLeader, "another node leads");
+                () => world.Nodes["b"].Group().IsLeader || world.Nodes["c"].Group().IsLeader,
+                "another node leads"
+            );
 
             Assert.True(token.IsCancellationRequested);
         });

@@ -12,47 +12,54 @@ public sealed class LongLogTests
     [Theory]
     [InlineData(64 << 20, 10_000)]
     [InlineData(1 << 20, 1_000_000)]
-    public void Segment_count_is_bounded(long snapshotLogBytes, ulong trailingEntries) => NodeWorld.Play(async world =>
-    {
-        world.Around = static (_, _) => new CountingMachine();
-        world.Configure = (_, options) => (options.SegmentBytes, options.CommandBytesMax, options.SnapshotLogBytes, options.TrailingEntries)
-            = (64 << 10, CommandBytes, snapshotLogBytes, trailingEntries);
-        GraftNode node = await world.StartAsync("a");
-        byte[] command = new byte[CommandBytes];
-        for (int written = 0; written < 80 << 20; written += CommandBytes)
+    public void Segment_count_is_bounded(long snapshotLogBytes, ulong trailingEntries) =>
+        NodeWorld.Play(async world =>
         {
-            await node.Group().WriteAsync(command, default, CancellationToken.None);
-        }
-
-        // About 1,500 segments were written. The first snapshot is taken when their list fills a quarter of a segment.
-        Assert.InRange(world.Disks["a"].ListFiles("log").Count, 2, 500);
-    });
-
-    [Fact]
-    public void A_few_large_entries_trigger_compaction() => NodeWorld.Play(async world =>
-    {
-        const int LogBytes = 2 << 20;
-        world.Around = static (_, _) => new CountingMachine();
-        world.Configure = static (_, options) => options.SnapshotLogBytes = LogBytes;
-        byte[] command = new byte[100_000];
-
-        // The second start finds an existing log and must know the size of its entries.
-        for (int start = 0; start < 2; start++)
-        {
+            world.Around = static (_, _) => new CountingMachine();
+            world.Configure = (_, options) =>
+                (options.SegmentBytes, options.CommandBytesMax, options.SnapshotLogBytes, options.TrailingEntries) = (
+                    64 << 10,
+                    CommandBytes,
+                    snapshotLogBytes,
+                    trailingEntries
+                );
             GraftNode node = await world.StartAsync("a");
-            for (int written = 0; written < 10 * LogBytes; written += command.Length)
+            byte[] command = new byte[CommandBytes];
+            for (int written = 0; written < 80 << 20; written += CommandBytes)
             {
                 await node.Group().WriteAsync(command, default, CancellationToken.None);
             }
 
-            await node.Group().TakeSnapshotAsync();
-            await NodeWorld.WriteAsync(node, "lets the log go on");
-            EntryPage oldest = await node.Group().ReadEntriesAsync(new LogIndex(1), cancellation: default);
+            // About 1,500 segments were written. The first snapshot is taken when their list fills a quarter of a segment.
+            Assert.InRange(world.Disks["a"].ListFiles("log").Count, 2, 500);
+        });
 
-            // Only the needed segments, the active one and spares remain.
-            Assert.True(oldest.IsCut);
-            Assert.InRange(world.Disks["a"].ListFiles("log").Count, 2, 8);
-            await world.StopAsync("a");
-        }
-    });
+    [Fact]
+    public void A_few_large_entries_trigger_compaction() =>
+        NodeWorld.Play(async world =>
+        {
+            const int LogBytes = 2 << 20;
+            world.Around = static (_, _) => new CountingMachine();
+            world.Configure = static (_, options) => options.SnapshotLogBytes = LogBytes;
+            byte[] command = new byte[100_000];
+
+            // The second start finds an existing log and must know the size of its entries.
+            for (int start = 0; start < 2; start++)
+            {
+                GraftNode node = await world.StartAsync("a");
+                for (int written = 0; written < 10 * LogBytes; written += command.Length)
+                {
+                    await node.Group().WriteAsync(command, default, CancellationToken.None);
+                }
+
+                await node.Group().TakeSnapshotAsync();
+                await NodeWorld.WriteAsync(node, "lets the log go on");
+                EntryPage oldest = await node.Group().ReadEntriesAsync(new LogIndex(1), cancellation: default);
+
+                // Only the needed segments, the active one and spares remain.
+                Assert.True(oldest.IsCut);
+                Assert.InRange(world.Disks["a"].ListFiles("log").Count, 2, 8);
+                await world.StopAsync("a");
+            }
+        });
 }

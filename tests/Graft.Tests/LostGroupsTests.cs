@@ -16,117 +16,132 @@ public sealed class LostGroupsTests
     [InlineData(2, false)]
     [InlineData(1, true)]
     [InlineData(2, true)]
-    public void Repaired_nodes_can_start_a_new_group(int damaged, bool isWhole) => NodeWorld.Play(async world =>
-    {
-        world.Others = static (_, _) => new TestMachine();
-        int written = await StartAsync(world);
-        string leader = LeaderOf(world);
-        foreach (string name in world.Nodes.Keys.Where(name => name != leader).Take(damaged).ToArray())
+    public void Repaired_nodes_can_start_a_new_group(int damaged, bool isWhole) =>
+        NodeWorld.Play(async world =>
         {
-            await world.StopAsync(name);
-            Damage(world.Disks[name], isWhole);
-            Assert.NotEmpty((await world.StartAsync(name, leader)).Notes);
-            await world.World.UntilAsync(() => world.Machines[name].Applied.Count == written, "it has everything again");
-            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            world.Others = static (_, _) => new TestMachine();
+            int written = await StartAsync(world);
+            string leader = LeaderOf(world);
+            foreach (string name in world.Nodes.Keys.Where(name => name != leader).Take(damaged).ToArray())
+            {
+                await world.StopAsync(name);
+                Damage(world.Disks[name], isWhole);
+                Assert.NotEmpty((await world.StartAsync(name, leader)).Notes);
+                await world.World.UntilAsync(
+                    () => world.Machines[name].Applied.Count == written,
+                    "it has everything again"
+                );
+                await world.World.DelayAsync(TimeSpan.FromSeconds(10));
 
-            await world.StopAsync(name);
-            Assert.Empty((await world.StartAsync(name, leader)).Notes);
-        }
+                await world.StopAsync(name);
+                Assert.Empty((await world.StartAsync(name, leader)).Notes);
+            }
 
-        GraftGroup group = await world.Leader.CreateGroupAsync(Second, default, CancellationToken.None);
+            GraftGroup group = await world.Leader.CreateGroupAsync(Second, default, CancellationToken.None);
 
-        Assert.Equal("1:x", await WriteAsync(group, "x"));
-    });
+            Assert.Equal("1:x", await WriteAsync(group, "x"));
+        });
 
     // Only the leader and the recovered node are running, so the new group needs both.
     [Fact]
-    public void A_group_opened_during_repair_can_be_bootstrapped_later() => NodeWorld.Play(async world =>
-    {
-        world.Others = static (_, _) => new TestMachine();
-        await StartAsync(world);
-        string leader = LeaderOf(world);
-        string[] followers = [.. world.Nodes.Keys.Where(name => name != leader)];
-        await world.StopAsync(followers[0]);
-        Damage(world.Disks[followers[0]], isWhole: false);
-        world.Configure = static (_, options) => options.Groups.Add(Second);
-        GraftNode damaged = await world.StartAsync(followers[0], leader);
-        Assert.NotNull(damaged.Runtime.Find(Second));
-        await world.World.DelayAsync(TimeSpan.FromSeconds(10));
-        await world.StopAsync(followers[1]);
+    public void A_group_opened_during_repair_can_be_bootstrapped_later() =>
+        NodeWorld.Play(async world =>
+        {
+            world.Others = static (_, _) => new TestMachine();
+            await StartAsync(world);
+            string leader = LeaderOf(world);
+            string[] followers = [.. world.Nodes.Keys.Where(name => name != leader)];
+            await world.StopAsync(followers[0]);
+            Damage(world.Disks[followers[0]], isWhole: false);
+            world.Configure = static (_, options) => options.Groups.Add(Second);
+            GraftNode damaged = await world.StartAsync(followers[0], leader);
+            Assert.NotNull(damaged.Runtime.Find(Second));
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            await world.StopAsync(followers[1]);
 
-        GraftGroup group = await world.Nodes[leader].CreateGroupAsync(Second, default, CancellationToken.None);
+            GraftGroup group = await world.Nodes[leader].CreateGroupAsync(Second, default, CancellationToken.None);
 
-        Assert.Equal("1:x", await WriteAsync(group, "x"));
-    });
+            Assert.Equal("1:x", await WriteAsync(group, "x"));
+        });
 
     // B has acknowledged an entry that C never received. B then loses its log, and discovers its groups while its
     // application knows only the default group.
     [Fact]
-    public void A_lost_group_stays_lost_until_its_leader_restores_it() => NodeWorld.Play(async world =>
-    {
-        HashSet<string> without = [];
-        Dictionary<string, TestMachine> machines = [];
-        world.Others = (name, _) => without.Contains(name) ? null : machines[name] = new TestMachine();
-        await StartAsync(world);
-        await world.Leader.CreateGroupAsync(Second, default, CancellationToken.None);
-        await WriteAsync(world.Nodes["a"].Group(Second), "x");
-        await world.World.UntilAsync(() => machines.Count == 3 && machines.Values.All(static machine => machine.Applied.Count == 1), "all have the first write");
-        without.Add("c");
-        await RestartAsync(world, "c");
-        await WriteAsync(world.Nodes["a"].Group(Second), "y");
-        await world.StopAsync("b");
-        Damage(world.Disks["b"], isWhole: true);
-        without.Add("b");
-        await world.StartAsync("b", "a");
-        await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+    public void A_lost_group_stays_lost_until_its_leader_restores_it() =>
+        NodeWorld.Play(async world =>
+        {
+            HashSet<string> without = [];
+            Dictionary<string, TestMachine> machines = [];
+            world.Others = (name, _) => without.Contains(name) ? null : machines[name] = new TestMachine();
+            await StartAsync(world);
+            await world.Leader.CreateGroupAsync(Second, default, CancellationToken.None);
+            await WriteAsync(world.Nodes["a"].Group(Second), "x");
+            await world.World.UntilAsync(
+                () => machines.Count == 3 && machines.Values.All(static machine => machine.Applied.Count == 1),
+                "all have the first write"
+            );
+            without.Add("c");
+            await RestartAsync(world, "c");
+            await WriteAsync(world.Nodes["a"].Group(Second), "y");
+            await world.StopAsync("b");
+            Damage(world.Disks["b"], isWhole: true);
+            without.Add("b");
+            await world.StartAsync("b", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
 
-        without.Clear();
-        await world.StopAsync("a");
-        await RestartAsync(world, "b");
-        await RestartAsync(world, "c");
-        await world.World.DelayAsync(TimeSpan.FromMinutes(1));
-        Assert.DoesNotContain(world.Nodes.Values, static node => node.Group(Second).IsLeader);
+            without.Clear();
+            await world.StopAsync("a");
+            await RestartAsync(world, "b");
+            await RestartAsync(world, "c");
+            await world.World.DelayAsync(TimeSpan.FromMinutes(1));
+            Assert.DoesNotContain(world.Nodes.Values, static node => node.Group(Second).IsLeader);
 
-        await world.StartAsync("a");
-        await world.World.UntilAsync(() => machines.Values.All(static machine => machine.Applied is ["x", "y"]), "all have what was confirmed");
-    });
+            await world.StartAsync("a");
+            await world.World.UntilAsync(
+                () => machines.Values.All(static machine => machine.Applied is ["x", "y"]),
+                "all have what was confirmed"
+            );
+        });
 
     // A witness has no state that lists groups, so it asks another member. The new group needs its vote.
     [Fact]
-    public void A_witness_that_was_damaged_once_votes_in_another_group() => NodeWorld.Play(async world =>
-    {
-        world.Others = static (_, _) => new TestMachine();
-        world.Configure = static (name, options) => options.JoinAs = name == "c" ? MemberKind.Witness : MemberKind.Voter;
-        await world.StartThreeAsync();
-        await NodeWorld.WriteAsync(world.Leader, "x");
-        await world.StopAsync("c");
-        Damage(world.Disks["c"], isWhole: true);
-        await world.StartAsync("c", "a");
-        await world.World.DelayAsync(TimeSpan.FromSeconds(20));
-        await world.StopAsync("c");
-        Assert.Empty((await world.StartAsync("c", "a")).Notes);
-        await world.StopAsync("b");
-        await world.World.UntilAsync(() => world.Nodes["a"].Group().IsLeader, "the other member leads");
+    public void A_witness_that_was_damaged_once_votes_in_another_group() =>
+        NodeWorld.Play(async world =>
+        {
+            world.Others = static (_, _) => new TestMachine();
+            world.Configure = static (name, options) =>
+                options.JoinAs = name == "c" ? MemberKind.Witness : MemberKind.Voter;
+            await world.StartThreeAsync();
+            await NodeWorld.WriteAsync(world.Leader, "x");
+            await world.StopAsync("c");
+            Damage(world.Disks["c"], isWhole: true);
+            await world.StartAsync("c", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(20));
+            await world.StopAsync("c");
+            Assert.Empty((await world.StartAsync("c", "a")).Notes);
+            await world.StopAsync("b");
+            await world.World.UntilAsync(() => world.Nodes["a"].Group().IsLeader, "the other member leads");
 
-        GraftGroup group = await world.Nodes["a"].CreateGroupAsync(Second, default, CancellationToken.None);
+            GraftGroup group = await world.Nodes["a"].CreateGroupAsync(Second, default, CancellationToken.None);
 
-        Assert.Equal("1:x", await WriteAsync(group, "x"));
-    });
+            Assert.Equal("1:x", await WriteAsync(group, "x"));
+        });
 
     // The node is configured as the bootstrap node, and its log no longer records that the default group exists.
     [Fact]
-    public void A_lost_log_does_not_recreate_the_default_group() => NodeWorld.Play(async world =>
-    {
-        int written = await StartAsync(world);
-        await world.StopAsync("a");
-        Damage(world.Disks["a"], isWhole: true);
-        GraftNode founder = await world.StartAsync("a");
-        Assert.True(founder.Group().Members.Members.IsEmpty);
+    public void A_lost_log_does_not_recreate_the_default_group() =>
+        NodeWorld.Play(async world =>
+        {
+            int written = await StartAsync(world);
+            await world.StopAsync("a");
+            Damage(world.Disks["a"], isWhole: true);
+            GraftNode founder = await world.StartAsync("a");
+            Assert.True(founder.Group().Members.Members.IsEmpty);
 
-        GraftGroup first = await founder.CreateGroupAsync(GraftNode.DefaultGroup, default, CancellationToken.None);
+            GraftGroup first = await founder.CreateGroupAsync(GraftNode.DefaultGroup, default, CancellationToken.None);
 
-        Assert.Equal($"{written + 1}:x", await WriteAsync(first, "x"));
-    });
+            Assert.Equal($"{written + 1}:x", await WriteAsync(first, "x"));
+        });
 
     private static async Task<int> StartAsync(NodeWorld world)
     {
@@ -137,7 +152,10 @@ public sealed class LostGroupsTests
             await NodeWorld.WriteAsync(world.Leader, $"c{i}");
         }
 
-        await world.World.UntilAsync(() => world.Machines.Values.All(static machine => machine.Applied.Count == Written), "all have everything");
+        await world.World.UntilAsync(
+            () => world.Machines.Values.All(static machine => machine.Applied.Count == Written),
+            "all have everything"
+        );
         return Written;
     }
 
@@ -147,18 +165,28 @@ public sealed class LostGroupsTests
         await world.StartAsync(name, "a");
     }
 
-    private static string LeaderOf(NodeWorld world) => world.Nodes.Single(static pair => pair.Value.Group().IsLeader).Key;
+    private static string LeaderOf(NodeWorld world) =>
+        world.Nodes.Single(static pair => pair.Value.Group().IsLeader).Key;
 
     private static async Task<string> WriteAsync(GraftGroup group, string command)
     {
-        WriteResult result = await group.WriteAsync(System.Text.Encoding.UTF8.GetBytes(command), new WriteOptions { Timeout = TimeSpan.FromMinutes(1) }, CancellationToken.None);
+        WriteResult result = await group.WriteAsync(
+            System.Text.Encoding.UTF8.GetBytes(command),
+            new WriteOptions { Timeout = TimeSpan.FromMinutes(1) },
+            CancellationToken.None
+        );
         return System.Text.Encoding.UTF8.GetString(result.Answer.Span);
     }
 
     // Deletes the whole log, or overwrites 200 bytes two thirds of the way through its newest segment.
     private static void Damage(MemoryDisk disk, bool isWhole)
     {
-        string[] segments = [.. disk.ListFiles("log").Where(static name => name.EndsWith(".log", StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
+        string[] segments =
+        [
+            .. disk.ListFiles("log")
+                .Where(static name => name.EndsWith(".log", StringComparison.Ordinal))
+                .Order(StringComparer.Ordinal),
+        ];
         if (isWhole)
         {
             Array.ForEach(segments, name => disk.Delete($"log/{name}"));

@@ -14,28 +14,31 @@ public sealed partial class MemoryTests
     private const int Budget = 1 << 20;
 
     [Fact]
-    public void Groups_whose_state_machines_have_stopped_stop_no_other_group() => NodeWorld.Play(async world =>
-    {
-        world.Others = static (name, _) => new TestMachine { Poison = name == "a" ? null : Poison };
-        world.Configure = static (_, options) => (options.ReceivedBytesMax, options.EntryMemoryMax) = (Budget, Budget);
-        await world.StartThreeAsync();
-        string large = new('x', 100 << 10);
-        for (ulong id = 2; id < 2 + Groups; id++)
+    public void Groups_whose_state_machines_have_stopped_stop_no_other_group() =>
+        NodeWorld.Play(async world =>
         {
-            GraftGroup group = await world.Nodes["a"].CreateGroupAsync(
-                new GroupId(id), cancellation: TestContext.Current.CancellationToken);
-            await group.WriteAsync(TestCluster.Encode(Poison), default, TestContext.Current.CancellationToken);
-            for (int i = 0; i < 10; i++)
+            world.Others = static (name, _) => new TestMachine { Poison = name == "a" ? null : Poison };
+            world.Configure = static (_, options) =>
+                (options.ReceivedBytesMax, options.EntryMemoryMax) = (Budget, Budget);
+            await world.StartThreeAsync();
+            string large = new('x', 100 << 10);
+            for (ulong id = 2; id < 2 + Groups; id++)
             {
-                await group.WriteAsync(TestCluster.Encode(large), default, TestContext.Current.CancellationToken);
+                GraftGroup group = await world
+                    .Nodes["a"]
+                    .CreateGroupAsync(new GroupId(id), cancellation: TestContext.Current.CancellationToken);
+                await group.WriteAsync(TestCluster.Encode(Poison), default, TestContext.Current.CancellationToken);
+                for (int i = 0; i < 10; i++)
+                {
+                    await group.WriteAsync(TestCluster.Encode(large), default, TestContext.Current.CancellationToken);
+                }
             }
-        }
 
-        Assert.Equal("1:one", await NodeWorld.WriteAsync(world.Nodes["a"], "one"));
+            Assert.Equal("1:one", await NodeWorld.WriteAsync(world.Nodes["a"], "one"));
 
-        await world.World.DelayAsync(TimeSpan.FromSeconds(5));
-        Assert.All(world.Nodes.Values, static node => Assert.InRange(node.Runtime.EntryMemoryBytes, 0, Budget));
-    });
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            Assert.All(world.Nodes.Values, static node => Assert.InRange(node.Runtime.EntryMemoryBytes, 0, Budget));
+        });
 
     [Fact]
     public void The_documentation_lists_all_memory_limits_and_their_sum()
@@ -73,14 +76,19 @@ public sealed partial class MemoryTests
         [
             .. File.ReadLines(Path.Combine(SourceTree.Root, "docs/internals/node.md"))
                 .SkipWhile(static line => line != "## Memory")
-                .Where(static line => Row().IsMatch(line)).Take(limits.Length + 1),
+                .Where(static line => Row().IsMatch(line))
+                .Take(limits.Length + 1),
         ];
 
         Assert.Equal(
-            limits.Select(static limit => $"{Mebibytes(limit.Bytes)} {limit.Setting}"), rows[..^1].Select(Read));
+            limits.Select(static limit => $"{Mebibytes(limit.Bytes)} {limit.Setting}"),
+            rows[..^1].Select(Read)
+        );
         Assert.Contains(
-            $"| **sum** | {limits.Sum(static limit => Mebibytes(limit.Bytes) * limit.Times)} MiB |", rows[^1],
-            StringComparison.Ordinal);
+            $"| **sum** | {limits.Sum(static limit => Mebibytes(limit.Bytes) * limit.Times)} MiB |",
+            rows[^1],
+            StringComparison.Ordinal
+        );
     }
 
     private static long Mebibytes(long bytes) => (bytes + (1 << 20) - 1) >> 20;
@@ -94,6 +102,7 @@ public sealed partial class MemoryTests
     [GeneratedRegex(
         @"^\|.*\| (2 × )?(?<MiB>\d+) MiB \| (`(?<Setting>\w+)`)? ?\|$",
         RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 10_000)]
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex Row();
 }

@@ -9,57 +9,60 @@ public sealed class NeededLogTests
     private const int CommandBytes = 16_000;
 
     [Fact]
-    public void Retained_entries_survive_snapshots_and_restarts() => NodeWorld.Play(async world =>
-    {
-        var needed = new LogIndex(5);
-        world.TrailingEntries = 0;
-        world.NeedsAbove = _ => needed;
-        GraftNode node = await world.StartAsync("a");
-        await WriteAndCutAsync(node);
-
-        await world.StopAsync("a");
-        node = await world.StartAsync("a");
-        await WriteAndCutAsync(node);
-        EntryPage kept = await node.Group().ReadEntriesAsync(needed.Next, cancellation: default);
-        EntryPage let = await node.Group().ReadEntriesAsync(needed, cancellation: default);
-
-        Assert.Equal(needed.Next, kept.Entries[0].Id.Index);
-        Assert.True(let.IsCut);
-
-        needed = new LogIndex(12);
-        await WriteAndCutAsync(node);
-        Assert.True((await node.Group().ReadEntriesAsync(new LogIndex(12), cancellation: default)).IsCut);
-    });
-
-    [Fact]
-    public void The_segment_limit_overrides_log_retention() => NodeWorld.Play(async world =>
-    {
-        world.Around = static (_, _) => new CountingMachine();
-        world.NeedsAbove = static _ => default;
-        world.Configure = static (_, options) =>
-            (options.SegmentBytes, options.CommandBytesMax) = (64 << 10, CommandBytes);
-        GraftNode node = await world.StartAsync("a");
-        byte[] command = new byte[CommandBytes];
-
-        for (int written = 0; written < 80 << 20; written += CommandBytes)
+    public void Retained_entries_survive_snapshots_and_restarts() =>
+        NodeWorld.Play(async world =>
         {
-            await node.Group().WriteAsync(command, default, CancellationToken.None);
-        }
+            var needed = new LogIndex(5);
+            world.TrailingEntries = 0;
+            world.NeedsAbove = _ => needed;
+            GraftNode node = await world.StartAsync("a");
+            await WriteAndCutAsync(node);
 
-        Assert.InRange(world.Disks["a"].ListFiles("log").Count, 2, 500);
-    });
+            await world.StopAsync("a");
+            node = await world.StartAsync("a");
+            await WriteAndCutAsync(node);
+            EntryPage kept = await node.Group().ReadEntriesAsync(needed.Next, cancellation: default);
+            EntryPage let = await node.Group().ReadEntriesAsync(needed, cancellation: default);
+
+            Assert.Equal(needed.Next, kept.Entries[0].Id.Index);
+            Assert.True(let.IsCut);
+
+            needed = new LogIndex(12);
+            await WriteAndCutAsync(node);
+            Assert.True((await node.Group().ReadEntriesAsync(new LogIndex(12), cancellation: default)).IsCut);
+        });
 
     [Fact]
-    public void The_newest_snapshot_can_be_read() => NodeWorld.Play(async world =>
-    {
-        GraftNode node = await world.StartAsync("a");
-        await NodeWorld.WriteAsync(node, "one");
-        EntryId last = await node.Group().TakeSnapshotAsync();
+    public void The_segment_limit_overrides_log_retention() =>
+        NodeWorld.Play(async world =>
+        {
+            world.Around = static (_, _) => new CountingMachine();
+            world.NeedsAbove = static _ => default;
+            world.Configure = static (_, options) =>
+                (options.SegmentBytes, options.CommandBytesMax) = (64 << 10, CommandBytes);
+            GraftNode node = await world.StartAsync("a");
+            byte[] command = new byte[CommandBytes];
 
-        using SnapshotReader? snapshot = await node.Group().OpenSnapshotAsync();
+            for (int written = 0; written < 80 << 20; written += CommandBytes)
+            {
+                await node.Group().WriteAsync(command, default, CancellationToken.None);
+            }
 
-        Assert.Equal(last, snapshot?.Snapshot.Last);
-    });
+            Assert.InRange(world.Disks["a"].ListFiles("log").Count, 2, 500);
+        });
+
+    [Fact]
+    public void The_newest_snapshot_can_be_read() =>
+        NodeWorld.Play(async world =>
+        {
+            GraftNode node = await world.StartAsync("a");
+            await NodeWorld.WriteAsync(node, "one");
+            EntryId last = await node.Group().TakeSnapshotAsync();
+
+            using SnapshotReader? snapshot = await node.Group().OpenSnapshotAsync();
+
+            Assert.Equal(last, snapshot?.Snapshot.Last);
+        });
 
     private static async Task WriteAndCutAsync(GraftNode node)
     {

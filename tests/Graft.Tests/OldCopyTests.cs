@@ -12,93 +12,115 @@ public sealed class OldCopyTests
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(false, true)]
-    public void A_stale_directory_is_rejected(bool isRestartedSince, bool isLeaderGone) => NodeWorld.Play(async world =>
-    {
-        (string node, string leader) = await StartAsync(world);
-        MemoryDisk copy = NodeWorld.CopyOf(world.Disks[node]);
-        await NodeWorld.WriteAsync(world.Leader, "since");
-        await world.World.UntilAsync(() => world.Machines[node].Applied.Contains("since"), "it has acknowledged that");
-
-        // The other follower learns of the acknowledgement with the next ping.
-        await world.World.DelayAsync(TimeSpan.FromSeconds(1));
-        if (isRestartedSince)
+    public void A_stale_directory_is_rejected(bool isRestartedSince, bool isLeaderGone) =>
+        NodeWorld.Play(async world =>
         {
+            (string node, string leader) = await StartAsync(world);
+            MemoryDisk copy = NodeWorld.CopyOf(world.Disks[node]);
+            await NodeWorld.WriteAsync(world.Leader, "since");
+            await world.World.UntilAsync(
+                () => world.Machines[node].Applied.Contains("since"),
+                "it has acknowledged that"
+            );
+
+            // The other follower learns of the acknowledgement with the next ping.
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            if (isRestartedSince)
+            {
+                await world.StopAsync(node);
+                await world.StartAsync(node);
+            }
+
             await world.StopAsync(node);
-            await world.StartAsync(node);
-        }
+            if (isLeaderGone)
+            {
+                // Only one remaining voter knows the truth. It could be elected with the stale copy's vote.
+                await world.StopAsync(leader);
+            }
 
-        await world.StopAsync(node);
-        if (isLeaderGone)
-        {
-            // Only one remaining voter knows the truth. It could be elected with the stale copy's vote.
-            await world.StopAsync(leader);
-        }
+            world.Disks[node] = copy;
+            OutdatedDirectoryException refused = await Assert.ThrowsAsync<OutdatedDirectoryException>(() =>
+                world.StartAsync(node)
+            );
 
-        world.Disks[node] = copy;
-        OutdatedDirectoryException refused = await Assert.ThrowsAsync<OutdatedDirectoryException>(() => world.StartAsync(node));
-
-        Assert.Contains("Empty the directory and let the node join as a new one.", refused.Message, StringComparison.Ordinal);
-        if (!isLeaderGone)
-        {
-            // Rejoin with an empty directory.
-            world.Disks.Remove(node);
-            await world.StartAsync(node, leader);
-            await world.World.UntilAsync(() => world.Machines[node].Applied.Contains("since"), "it has everything again");
-        }
-    });
-
-    [Fact]
-    public void Nodes_that_all_were_down_start_again_on_their_directories() => NodeWorld.Play(async world =>
-    {
-        await StartAsync(world);
-        string[] names = [.. world.Nodes.Keys];
-        foreach (string name in names)
-        {
-            await world.StopAsync(name);
-        }
-
-        TimeSpan began = world.World.Time.Elapsed;
-        foreach (string name in names)
-        {
-            await world.StartAsync(name);
-        }
-
-        await world.World.UntilAsync(() => world.Nodes.Values.Any(static node => node.Group().IsLeader), "somebody leads");
-        await NodeWorld.WriteAsync(world.Leader, "again");
-        Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.Zero, TimeSpan.FromSeconds(10));
-    });
+            Assert.Contains(
+                "Empty the directory and let the node join as a new one.",
+                refused.Message,
+                StringComparison.Ordinal
+            );
+            if (!isLeaderGone)
+            {
+                // Rejoin with an empty directory.
+                world.Disks.Remove(node);
+                await world.StartAsync(node, leader);
+                await world.World.UntilAsync(
+                    () => world.Machines[node].Applied.Contains("since"),
+                    "it has everything again"
+                );
+            }
+        });
 
     [Fact]
-    public void A_node_that_was_killed_starts_again_on_its_directory() => NodeWorld.Play(async world =>
-    {
-        (string node, string _) = await StartAsync(world);
-        for (int i = 0; i < 20; i++)
+    public void Nodes_that_all_were_down_start_again_on_their_directories() =>
+        NodeWorld.Play(async world =>
         {
-            // Capture the disk mid-write, as a killed process would leave it.
-            Task<string> writing = NodeWorld.WriteAsync(world.Leader, $"w{i}");
-            await world.World.DelayAsync(TimeSpan.FromMilliseconds(i % 4));
-            MemoryDisk left = NodeWorld.CopyOf(world.Disks[node]);
-            world.Silence(node);
-            await world.StopAsync(node);
-            world.Disks[node] = left;
-            await world.StartAsync(node);
-            await writing;
-        }
-    });
+            await StartAsync(world);
+            string[] names = [.. world.Nodes.Keys];
+            foreach (string name in names)
+            {
+                await world.StopAsync(name);
+            }
+
+            TimeSpan began = world.World.Time.Elapsed;
+            foreach (string name in names)
+            {
+                await world.StartAsync(name);
+            }
+
+            await world.World.UntilAsync(
+                () => world.Nodes.Values.Any(static node => node.Group().IsLeader),
+                "somebody leads"
+            );
+            await NodeWorld.WriteAsync(world.Leader, "again");
+            Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.Zero, TimeSpan.FromSeconds(10));
+        });
 
     [Fact]
-    public void Of_two_nodes_on_copies_of_a_directory_one_stops() => NodeWorld.Play(async world =>
-    {
-        (string node, string _) = await StartAsync(world);
-        world.Disks["copy"] = NodeWorld.CopyOf(world.Disks[node]);
-        GraftNode original = world.Nodes[node];
-        Task<GraftNode> starting = world.StartAsync("copy");
+    public void A_node_that_was_killed_starts_again_on_its_directory() =>
+        NodeWorld.Play(async world =>
+        {
+            (string node, string _) = await StartAsync(world);
+            for (int i = 0; i < 20; i++)
+            {
+                // Capture the disk mid-write, as a killed process would leave it.
+                Task<string> writing = NodeWorld.WriteAsync(world.Leader, $"w{i}");
+                await world.World.DelayAsync(TimeSpan.FromMilliseconds(i % 4));
+                MemoryDisk left = NodeWorld.CopyOf(world.Disks[node]);
+                world.Silence(node);
+                await world.StopAsync(node);
+                world.Disks[node] = left;
+                await world.StartAsync(node);
+                await writing;
+            }
+        });
 
-        await world.World.UntilAsync(() => original.Failed.IsCompleted || starting.IsFaulted, "one of them has ended");
+    [Fact]
+    public void Of_two_nodes_on_copies_of_a_directory_one_stops() =>
+        NodeWorld.Play(async world =>
+        {
+            (string node, string _) = await StartAsync(world);
+            world.Disks["copy"] = NodeWorld.CopyOf(world.Disks[node]);
+            GraftNode original = world.Nodes[node];
+            Task<GraftNode> starting = world.StartAsync("copy");
 
-        Exception? why = original.Failed.IsCompleted ? await original.Failed : starting.Exception!.InnerException;
-        Assert.IsType<OutdatedDirectoryException>(why);
-    });
+            await world.World.UntilAsync(
+                () => original.Failed.IsCompleted || starting.IsFaulted,
+                "one of them has ended"
+            );
+
+            Exception? why = original.Failed.IsCompleted ? await original.Failed : starting.Exception!.InnerException;
+            Assert.IsType<OutdatedDirectoryException>(why);
+        });
 
     [Fact]
     public void Messages_are_held_until_all_voters_complete_the_handshake()
@@ -136,16 +158,17 @@ public sealed class OldCopyTests
         Assert.True(hellos.Ended.IsCompleted);
     }
 
-    private static Message Vote() => new()
-    {
-        Kind = MessageKind.RequestVoteReply,
-        Flags = MessageFlags.Granted,
-        Cluster = new ClusterId(1),
-        From = new NodeId(1),
-        FromIncarnation = new Incarnation(2),
-        To = new NodeId(2),
-        Term = new Term(5),
-    };
+    private static Message Vote() =>
+        new()
+        {
+            Kind = MessageKind.RequestVoteReply,
+            Flags = MessageFlags.Granted,
+            Cluster = new ClusterId(1),
+            From = new NodeId(1),
+            FromIncarnation = new Incarnation(2),
+            To = new NodeId(2),
+            Term = new Term(5),
+        };
 
     // Starts three nodes and commits one write. Returns a follower and the leader.
     private static async Task<(string Node, string Leader)> StartAsync(NodeWorld world)

@@ -11,7 +11,17 @@ public sealed class ProtocolTests
     [Fact]
     public void A_write_round_trips()
     {
-        var call = new WriteCall(WriteForm.Command, new WriteOptions { Session = 7, Sequence = 300, AnsweredBelow = 299, IsLocalOnly = true }, "abc"u8.ToArray());
+        var call = new WriteCall(
+            WriteForm.Command,
+            new WriteOptions
+            {
+                Session = 7,
+                Sequence = 300,
+                AnsweredBelow = 299,
+                IsLocalOnly = true,
+            },
+            "abc"u8.ToArray()
+        );
 
         Assert.True(WriteCall.TryRead(call.Encode(), out WriteCall read));
 
@@ -24,8 +34,11 @@ public sealed class ProtocolTests
     {
         ReadConsistency[] levels =
         [
-            ReadConsistency.Linearizable, ReadConsistency.Lease, ReadConsistency.Local,
-            ReadConsistency.AtLeast(new LogIndex(99)), ReadConsistency.Bounded(TimeSpan.FromMilliseconds(250)),
+            ReadConsistency.Linearizable,
+            ReadConsistency.Lease,
+            ReadConsistency.Local,
+            ReadConsistency.AtLeast(new LogIndex(99)),
+            ReadConsistency.Bounded(TimeSpan.FromMilliseconds(250)),
         ];
         foreach (ReadConsistency level in levels)
         {
@@ -40,7 +53,12 @@ public sealed class ProtocolTests
     [Fact]
     public void A_failure_round_trips()
     {
-        var reply = new FailureReply(RejectReason.NotLeader, new NodeId(0), new WriteId(EntryId.Of(3, 4), 5, 6), "not here");
+        var reply = new FailureReply(
+            RejectReason.NotLeader,
+            new NodeId(0),
+            new WriteId(EntryId.Of(3, 4), 5, 6),
+            "not here"
+        );
 
         Assert.True(FailureReply.TryRead(reply.Encode(), out FailureReply read));
 
@@ -50,20 +68,35 @@ public sealed class ProtocolTests
     [Fact]
     public void Group_info_round_trips()
     {
-        var info = new GroupInfo(new Term(4), new NodeId(2), new LogIndex(9), new LogIndex(3), Membership.Of(1, 2, 3), [(new NodeId(2), "b:1")]);
+        var info = new GroupInfo(
+            new Term(4),
+            new NodeId(2),
+            new LogIndex(9),
+            new LogIndex(3),
+            Membership.Of(1, 2, 3),
+            [(new NodeId(2), "b:1")]
+        );
 
         GroupInfo? read = GroupInfo.TryRead(info.Encode());
 
         Assert.NotNull(read);
-        Assert.Equal((info.Term, info.Leader, info.Applied, info.Membership), (read.Term, read.Leader, read.Applied, read.Membership));
+        Assert.Equal(
+            (info.Term, info.Leader, info.Applied, info.Membership),
+            (read.Term, read.Leader, read.Applied, read.Membership)
+        );
         Assert.Equal(info.Addresses.AsEnumerable(), read.Addresses);
     }
 
     [Fact]
     public void A_membership_change_round_trips()
     {
-        MembershipChange change = MembershipChange.None.Add(new NodeId(1)).AddLearner(new NodeId(2)).AddWitness(new NodeId(3))
-            .Promote(new NodeId(4)).Demote(new NodeId(5)).Remove(new NodeId(6));
+        MembershipChange change = MembershipChange
+            .None.Add(new NodeId(1))
+            .AddLearner(new NodeId(2))
+            .AddWitness(new NodeId(3))
+            .Promote(new NodeId(4))
+            .Demote(new NodeId(5))
+            .Remove(new NodeId(6));
 
         MembersRequest? read = MembersRequest.TryRead(new MembersRequest(change, new LogIndex(8)).Encode());
 
@@ -75,7 +108,10 @@ public sealed class ProtocolTests
     [Fact]
     public void A_membership_rejection_round_trips_with_its_code()
     {
-        var reply = new FailureReply(RejectReason.MembersRefused, null, default, "not so") { Members = (MembershipRefusal.QuorumUnreachable, new LogIndex(300)) };
+        var reply = new FailureReply(RejectReason.MembersRefused, null, default, "not so")
+        {
+            Members = (MembershipRefusal.QuorumUnreachable, new LogIndex(300)),
+        };
 
         Assert.True(FailureReply.TryRead(reply.Encode(), out FailureReply read));
 
@@ -93,7 +129,10 @@ public sealed class ProtocolTests
         Assert.Equal(plan.Now.Members.AsEnumerable(), read.Now.Members);
         Assert.Equal(plan.Now with { Members = [] }, read.Now with { Members = [] });
         Assert.Equal(plan.Warnings.AsEnumerable(), read.Warnings);
-        Assert.Equal((plan.After, plan.Successor, plan.Refusal, plan.Why), (read.After, read.Successor, read.Refusal, read.Why));
+        Assert.Equal(
+            (plan.After, plan.Successor, plan.Refusal, plan.Why),
+            (read.After, read.Successor, read.Refusal, read.Why)
+        );
         Assert.Equal(plan.Now.Index, read.Request.Expected);
     }
 
@@ -164,24 +203,79 @@ public sealed class ProtocolTests
 
     private static IEnumerable<(string Name, byte[] Bytes, Func<byte[], bool> Parse)> Samples()
     {
-        yield return ("write", new WriteCall(WriteForm.Command, new WriteOptions { Session = 9, Sequence = 1 << 20 }, new byte[20]).Encode(), bytes => WriteCall.TryRead(bytes, out _));
-        yield return ("write reply", WriteReply.Encode(new WriteResult(new LogIndex(1 << 20), new byte[5])), bytes => WriteReply.TryRead(bytes, out _));
-        yield return ("read", new ReadCall(ReadConsistency.Bounded(TimeSpan.FromDays(1)), new byte[3]).Encode(), bytes => ReadCall.TryRead(bytes, out _));
-        yield return ("read reply", ReadReply.Encode(new QueryResult(new LogIndex(77), ReadConsistencyKind.Lease, new byte[5])), bytes => ReadReply.TryRead(bytes, out _));
-        yield return ("failure", new FailureReply(RejectReason.NoLeader, new NodeId(5), default, "why").Encode(), bytes => FailureReply.TryRead(bytes, out _));
-        yield return ("group", new GroupInfo(new Term(4), new NodeId(2), default, default, Membership.Of(1, 2, 3), [(new NodeId(2), "b:1")]).Encode(), bytes => GroupInfo.TryRead(bytes) is not null);
-        yield return ("members", new MembersRequest(MembershipChange.None.Add(new NodeId(1)), null).Encode(), bytes => MembersRequest.TryRead(bytes) is not null);
-        yield return ("plan", Plan().Encode(), bytes => MembersPlan.TryRead(bytes, new MembersRequest(MembershipChange.None)) is not null);
+        yield return (
+            "write",
+            new WriteCall(
+                WriteForm.Command,
+                new WriteOptions { Session = 9, Sequence = 1 << 20 },
+                new byte[20]
+            ).Encode(),
+            bytes => WriteCall.TryRead(bytes, out _)
+        );
+        yield return ("write reply", WriteReply.Encode(new WriteResult(new LogIndex(1 << 20), new byte[5])), bytes =>
+            WriteReply.TryRead(bytes, out _)
+        );
+        yield return (
+            "read",
+            new ReadCall(ReadConsistency.Bounded(TimeSpan.FromDays(1)), new byte[3]).Encode(),
+            bytes => ReadCall.TryRead(bytes, out _)
+        );
+        yield return (
+            "read reply",
+            ReadReply.Encode(new QueryResult(new LogIndex(77), ReadConsistencyKind.Lease, new byte[5])),
+            bytes => ReadReply.TryRead(bytes, out _)
+        );
+        yield return (
+            "failure",
+            new FailureReply(RejectReason.NoLeader, new NodeId(5), default, "why").Encode(),
+            bytes => FailureReply.TryRead(bytes, out _)
+        );
+        yield return (
+            "group",
+            new GroupInfo(
+                new Term(4),
+                new NodeId(2),
+                default,
+                default,
+                Membership.Of(1, 2, 3),
+                [(new NodeId(2), "b:1")]
+            ).Encode(),
+            bytes => GroupInfo.TryRead(bytes) is not null
+        );
+        yield return ("members", new MembersRequest(MembershipChange.None.Add(new NodeId(1)), null).Encode(), bytes =>
+            MembersRequest.TryRead(bytes) is not null
+        );
+        yield return ("plan", Plan().Encode(), bytes =>
+            MembersPlan.TryRead(bytes, new MembersRequest(MembershipChange.None)) is not null
+        );
         yield return ("members view", Plan().Now.Encode(), bytes => MembersView.TryRead(bytes) is not null);
         yield return ("vitals", Vitals().Encode(), bytes => NodeVitals.TryRead(bytes) is not null);
-        yield return ("list of groups", GroupList.Encode([new GroupId(2), new GroupId(1UL << 40)]), bytes => GroupList.TryRead(bytes) is not null);
-        yield return ("removed", new RemovedCall(new LogIndex(77), true, [(new NodeId(5), "n5:4001")]).Encode(), bytes => RemovedCall.TryRead(bytes, out _));
-        yield return ("snapshot", new SnapshotPlace(EntryId.Of(5, 1UL << 40), 1L << 40).Encode(), bytes => SnapshotPlace.TryRead(bytes, out _));
-        yield return ("transfer", new TransferCall(new NodeId(3)).Encode(), bytes => TransferCall.TryRead(bytes, out _));
-        yield return ("transfer reply", TransferReply.Encode(new TransferResult(new NodeId(3), TransferOutcome.Succeeded)), bytes => TransferReply.TryRead(bytes, out _));
+        yield return ("list of groups", GroupList.Encode([new GroupId(2), new GroupId(1UL << 40)]), bytes =>
+            GroupList.TryRead(bytes) is not null
+        );
+        yield return (
+            "removed",
+            new RemovedCall(new LogIndex(77), true, [(new NodeId(5), "n5:4001")]).Encode(),
+            bytes => RemovedCall.TryRead(bytes, out _)
+        );
+        yield return ("snapshot", new SnapshotPlace(EntryId.Of(5, 1UL << 40), 1L << 40).Encode(), bytes =>
+            SnapshotPlace.TryRead(bytes, out _)
+        );
+        yield return ("transfer", new TransferCall(new NodeId(3)).Encode(), bytes =>
+            TransferCall.TryRead(bytes, out _)
+        );
+        yield return (
+            "transfer reply",
+            TransferReply.Encode(new TransferResult(new NodeId(3), TransferOutcome.Succeeded)),
+            bytes => TransferReply.TryRead(bytes, out _)
+        );
         yield return ("envelope", Envelope(), bytes => EntryEnvelope.TryRead(bytes, out _, out _));
-        yield return ("digest", new DigestReport(new LogIndex(5), new NodeId(3), UInt128.One).Encode(), bytes => DigestReport.TryRead(bytes, out _));
-        yield return ("row", new StateKey(StateRowKind.Answer, 5, 6).ToBytes(), bytes => StateKey.TryRead(bytes, out _));
+        yield return ("digest", new DigestReport(new LogIndex(5), new NodeId(3), UInt128.One).Encode(), bytes =>
+            DigestReport.TryRead(bytes, out _)
+        );
+        yield return ("row", new StateKey(StateRowKind.Answer, 5, 6).ToBytes(), bytes =>
+            StateKey.TryRead(bytes, out _)
+        );
         yield return ("addresses", Addresses(), bytes => new AddressBook().TryRead(bytes));
         yield return ("groups", Groups(), bytes => new GroupRegistry().TryRead(bytes));
         yield return ("sessions", Sessions(), bytes => new SessionTable().TryRead(bytes));
@@ -224,48 +318,59 @@ public sealed class ProtocolTests
         return bytes;
     }
 
-    private static NodeVitals Vitals() => new()
-    {
-        Name = "ann",
-        Version = "1.2.3",
-        Trouble = "its data differ",
-        TimeZone = "Europe/Berlin",
-        AddressConflict = "another cluster has its address",
-        OtherCluster = "its data belong to c1",
-        Clock = new DateTimeOffset(2026, 11, 21, 12, 0, 0, TimeSpan.Zero),
-        DiskFree = 1L << 40,
-        DiskSize = 1L << 41,
-        DatabaseBytes = 0,
-        LogBytes = 64 << 20,
-        Window = TimeSpan.FromMinutes(1),
-        Commits = 360,
-        CommitMedian = TimeSpan.FromMilliseconds(1.9),
-        CommitSlow = TimeSpan.FromMilliseconds(7.4),
-        FlushSlow = TimeSpan.FromMilliseconds(0.8),
-        BackupAt = new DateTimeOffset(2026, 11, 21, 3, 0, 0, TimeSpan.Zero),
-        MissingCopies = 1,
-        FullCopies = 1,
-    };
+    private static NodeVitals Vitals() =>
+        new()
+        {
+            Name = "ann",
+            Version = "1.2.3",
+            Trouble = "its data differ",
+            TimeZone = "Europe/Berlin",
+            AddressConflict = "another cluster has its address",
+            OtherCluster = "its data belong to c1",
+            Clock = new DateTimeOffset(2026, 11, 21, 12, 0, 0, TimeSpan.Zero),
+            DiskFree = 1L << 40,
+            DiskSize = 1L << 41,
+            DatabaseBytes = 0,
+            LogBytes = 64 << 20,
+            Window = TimeSpan.FromMinutes(1),
+            Commits = 360,
+            CommitMedian = TimeSpan.FromMilliseconds(1.9),
+            CommitSlow = TimeSpan.FromMilliseconds(7.4),
+            FlushSlow = TimeSpan.FromMilliseconds(0.8),
+            BackupAt = new DateTimeOffset(2026, 11, 21, 3, 0, 0, TimeSpan.Zero),
+            MissingCopies = 1,
+            FullCopies = 1,
+        };
 
     private static MembersPlan Plan()
     {
         var membership = Membership.Of(1, 2);
         MemberView[] members =
         [
-            .. membership.Members.ToArray().Select(member => new MemberView
-            {
-                Member = member,
-                Address = $"n{member.Id}:1",
-                Phase = CatchUpPhase.Snapshot,
-                Match = new LogIndex(4),
-                Lag = 1 << 20,
-                SilentFor = TimeSpan.FromMilliseconds(17),
-                IsReachable = true,
-                SnapshotBytes = 5,
-                SnapshotTotal = 1L << 40,
-            }),
+            .. membership
+                .Members.ToArray()
+                .Select(member => new MemberView
+                {
+                    Member = member,
+                    Address = $"n{member.Id}:1",
+                    Phase = CatchUpPhase.Snapshot,
+                    Match = new LogIndex(4),
+                    Lag = 1 << 20,
+                    SilentFor = TimeSpan.FromMilliseconds(17),
+                    IsReachable = true,
+                    SnapshotBytes = 5,
+                    SnapshotTotal = 1L << 40,
+                }),
         ];
-        var now = new MembersView(new NodeId(1), new Term(3), new LogIndex(2), new LogIndex(9), membership, IsChanging: true, [.. members]);
+        var now = new MembersView(
+            new NodeId(1),
+            new Term(3),
+            new LogIndex(2),
+            new LogIndex(9),
+            membership,
+            IsChanging: true,
+            [.. members]
+        );
         return new MembersPlan
         {
             Request = new MembersRequest(MembershipChange.None.Remove(new NodeId(2)), new LogIndex(2)),

@@ -8,40 +8,50 @@ namespace Graft.Tests;
 public sealed class RaftNodeTests
 {
     [Fact]
-    public void A_read_at_least_as_fresh_as_a_write_sees_it_on_another_node() => NodeWorld.Play(async world =>
-    {
-        world.Around = static (_, _) => new TypedStateMachine<Add, long>(new Counter(), Json<Add>(), Json<long>());
-        await world.StartThreeAsync();
+    public void A_read_at_least_as_fresh_as_a_write_sees_it_on_another_node() =>
+        NodeWorld.Play(async world =>
+        {
+            world.Around = static (_, _) => new TypedStateMachine<Add, long>(new Counter(), Json<Add>(), Json<long>());
+            await world.StartThreeAsync();
 
-        WriteResult<long> written = await Of(world.Nodes["b"]).WriteAsync(new Add(5, "me"), CancellationToken.None);
-        long seen = await Of(world.Nodes["c"]).ReadAsync(
-            static counter => counter.Total, ReadConsistency.AtLeast(written.Index), CancellationToken.None);
+            WriteResult<long> written = await Of(world.Nodes["b"]).WriteAsync(new Add(5, "me"), CancellationToken.None);
+            long seen = await Of(world.Nodes["c"])
+                .ReadAsync(
+                    static counter => counter.Total,
+                    ReadConsistency.AtLeast(written.Index),
+                    CancellationToken.None
+                );
 
-        Assert.Equal((5, 5), (written.Answer, seen));
-        Assert.True(written.Index > LogIndex.Zero);
-    });
+            Assert.Equal((5, 5), (written.Answer, seen));
+            Assert.True(written.Index > LogIndex.Zero);
+        });
 
     [Fact]
-    public void A_command_whose_leader_was_cut_off_is_resolved_once_another_leads() => NodeWorld.Play(async world =>
-    {
-        world.Around = static (_, _) => new TypedStateMachine<Add, long>(new Counter(), Json<Add>(), Json<long>());
-        await world.StartThreeAsync();
-        await world.World.UntilAsync(
-            () => world.Nodes.Values.Any(static node => node.Group().IsLeader), "somebody leads");
-        string name = world.Nodes.Single(static node => node.Value.Group().IsLeader).Key;
-        string[] others = [.. world.Nodes.Keys.Where(other => other != name)];
-        RaftNode<Counter, Add, long> leader = Of(world.Nodes[name]);
-        Array.ForEach(others, other => world.Network.Cut(name, other));
+    public void A_command_whose_leader_was_cut_off_is_resolved_once_another_leads() =>
+        NodeWorld.Play(async world =>
+        {
+            world.Around = static (_, _) => new TypedStateMachine<Add, long>(new Counter(), Json<Add>(), Json<long>());
+            await world.StartThreeAsync();
+            await world.World.UntilAsync(
+                () => world.Nodes.Values.Any(static node => node.Group().IsLeader),
+                "somebody leads"
+            );
+            string name = world.Nodes.Single(static node => node.Value.Group().IsLeader).Key;
+            string[] others = [.. world.Nodes.Keys.Where(other => other != name)];
+            RaftNode<Counter, Add, long> leader = Of(world.Nodes[name]);
+            Array.ForEach(others, other => world.Network.Cut(name, other));
 
-        UnknownOutcomeException unknown =
-            await Assert.ThrowsAsync<UnknownOutcomeException>(() => AddAsync(leader, 5));
-        Array.ForEach(others, other => world.Network.Heal(name, other));
-        RejectedException never =
-            await Assert.ThrowsAsync<RejectedException>(() => ResolveAsync(leader, unknown.Write));
+            UnknownOutcomeException unknown = await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
+                AddAsync(leader, 5)
+            );
+            Array.ForEach(others, other => world.Network.Heal(name, other));
+            RejectedException never = await Assert.ThrowsAsync<RejectedException>(() =>
+                ResolveAsync(leader, unknown.Write)
+            );
 
-        Assert.Equal(RejectReason.Superseded, never.Reason);
-        Assert.Equal(1, await AddAsync(leader, 1));
-    });
+            Assert.Equal(RejectReason.Superseded, never.Reason);
+            Assert.Equal(1, await AddAsync(leader, 1));
+        });
 
     [Fact]
     public async Task A_node_that_failed_to_start_reports_the_outcome_of_a_write_as_unknown()
@@ -51,8 +61,9 @@ public sealed class RaftNodeTests
         var node = new RaftNode<Counter, Add, long>(Json<Add>(), Json<long>(), hosted);
         var write = new WriteId(EntryId.Of(1, 5), 0, 0);
 
-        UnknownOutcomeException unknown =
-            await Assert.ThrowsAsync<UnknownOutcomeException>(() => ResolveAsync(node, write));
+        UnknownOutcomeException unknown = await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
+            ResolveAsync(node, write)
+        );
 
         Assert.Equal(write, unknown.Write);
     }
@@ -75,8 +86,9 @@ public sealed class RaftNodeTests
     {
         var node = new InMemoryRaftNode<Counter, Add, long>(new Counter());
 
-        await Assert.ThrowsAsync<CommandRefusedException>(
-            () => node.ProposeAsync(new Add(5, By: null!), TestContext.Current.CancellationToken).AsTask());
+        await Assert.ThrowsAsync<CommandRefusedException>(() =>
+            node.ProposeAsync(new Add(5, By: null!), TestContext.Current.CancellationToken).AsTask()
+        );
     }
 
     [Fact]
@@ -87,8 +99,9 @@ public sealed class RaftNodeTests
             Failure = new UnknownOutcomeException("The leader was lost.", default),
         };
 
-        await Assert.ThrowsAsync<UnknownOutcomeException>(
-            () => node.ProposeAsync(new Add(5, "me"), TestContext.Current.CancellationToken).AsTask());
+        await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
+            node.ProposeAsync(new Add(5, "me"), TestContext.Current.CancellationToken).AsTask()
+        );
 
         node.Failure = null;
         Assert.Equal(0, await TotalAsync(node));

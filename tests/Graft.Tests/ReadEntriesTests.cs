@@ -5,38 +5,47 @@ namespace Graft.Tests;
 public sealed class ReadEntriesTests
 {
     [Fact]
-    public void Every_node_has_the_same_bytes_in_portions_of_any_size() => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        for (int i = 0; i < 20; i++)
+    public void Every_node_has_the_same_bytes_in_portions_of_any_size() =>
+        NodeWorld.Play(async world =>
         {
-            await NodeWorld.WriteAsync(world.Leader, new string('x', 100));
-        }
+            await world.StartThreeAsync();
+            for (int i = 0; i < 20; i++)
+            {
+                await NodeWorld.WriteAsync(world.Leader, new string('x', 100));
+            }
 
-        LogIndex last = world.Leader.Group().Applied;
-        await world.World.UntilAsync(
-            () => world.Nodes.Values.All(node => node.Group().Applied >= last), "all nodes have all");
-        var copies = new List<string>();
-        foreach (GraftNode node in world.Nodes.Values)
-        {
-            EntryPage all = await ReadAsync(node, new LogIndex(1));
-            Assert.Equal(last, all.Committed);
-            Assert.Equal(last, all.Entries[^1].Id.Index);
-            Assert.All(all.Entries, static entry => Assert.True(entry.IsIntact));
-            copies.Add(string.Join('\n', all.Entries.Select(static entry =>
-                $"{entry.Id} {entry.Kind} {entry.Checksum} {Convert.ToHexString(entry.Payload.Span)}")));
+            LogIndex last = world.Leader.Group().Applied;
+            await world.World.UntilAsync(
+                () => world.Nodes.Values.All(node => node.Group().Applied >= last),
+                "all nodes have all"
+            );
+            var copies = new List<string>();
+            foreach (GraftNode node in world.Nodes.Values)
+            {
+                EntryPage all = await ReadAsync(node, new LogIndex(1));
+                Assert.Equal(last, all.Committed);
+                Assert.Equal(last, all.Entries[^1].Id.Index);
+                Assert.All(all.Entries, static entry => Assert.True(entry.IsIntact));
+                copies.Add(
+                    string.Join(
+                        '\n',
+                        all.Entries.Select(static entry =>
+                            $"{entry.Id} {entry.Kind} {entry.Checksum} {Convert.ToHexString(entry.Payload.Span)}"
+                        )
+                    )
+                );
 
-            EntryPage some = await ReadAsync(node, last.Previous, bytesMax: 150);
-            Assert.Equal(last.Previous, Assert.Single(some.Entries).Id.Index);
-            Assert.Equal(last, some.Committed);
-        }
+                EntryPage some = await ReadAsync(node, last.Previous, bytesMax: 150);
+                Assert.Equal(last.Previous, Assert.Single(some.Entries).Id.Index);
+                Assert.Equal(last, some.Committed);
+            }
 
-        Assert.Single(copies.Distinct(StringComparer.Ordinal));
-    });
+            Assert.Single(copies.Distinct(StringComparer.Ordinal));
+        });
 
     [Fact]
-    public void Compacted_entries_are_reported_as_cut_and_future_ones_are_not() => NodeWorld.Play(
-        async world =>
+    public void Compacted_entries_are_reported_as_cut_and_future_ones_are_not() =>
+        NodeWorld.Play(async world =>
         {
             world.TrailingEntries = 0;
             GraftNode node = await world.StartAsync("a");
@@ -56,24 +65,25 @@ public sealed class ReadEntriesTests
     /// Until then, the on-disk log may hold a different entry at that index, which this one will replace.
     /// </summary>
     [Fact]
-    public void A_node_gives_no_entry_that_is_not_on_its_own_disk_yet() => NodeWorld.Play(async world =>
-    {
-        TimeSpan slow = TimeSpan.Zero;
-        world.FlushTime = name => name == "c" ? slow : TimeSpan.Zero;
-        await world.StartThreeAsync();
-        await world.World.UntilAsync(() => !world.Nodes["c"].Group().IsLeader, "another one leads");
-        slow = TimeSpan.FromSeconds(2);
-        await NodeWorld.WriteAsync(world.Leader, "one");
-        LogIndex written = world.Leader.Group().Applied;
-        await world.World.UntilAsync(() => world.Nodes["c"].Group().Applied >= written, "it has applied the entry");
+    public void A_node_gives_no_entry_that_is_not_on_its_own_disk_yet() =>
+        NodeWorld.Play(async world =>
+        {
+            TimeSpan slow = TimeSpan.Zero;
+            world.FlushTime = name => name == "c" ? slow : TimeSpan.Zero;
+            await world.StartThreeAsync();
+            await world.World.UntilAsync(() => !world.Nodes["c"].Group().IsLeader, "another one leads");
+            slow = TimeSpan.FromSeconds(2);
+            await NodeWorld.WriteAsync(world.Leader, "one");
+            LogIndex written = world.Leader.Group().Applied;
+            await world.World.UntilAsync(() => world.Nodes["c"].Group().Applied >= written, "it has applied the entry");
 
-        EntryPage early = await ReadAsync(world.Nodes["c"], written);
-        Assert.Empty(early.Entries);
-        Assert.False(early.IsCut);
+            EntryPage early = await ReadAsync(world.Nodes["c"], written);
+            Assert.Empty(early.Entries);
+            Assert.False(early.IsCut);
 
-        await world.World.DelayAsync(TimeSpan.FromSeconds(5));
-        Assert.Equal(written, (await ReadAsync(world.Nodes["c"], written)).Entries[0].Id.Index);
-    });
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            Assert.Equal(written, (await ReadAsync(world.Nodes["c"], written)).Entries[0].Id.Index);
+        });
 
     private static Task<EntryPage> ReadAsync(GraftNode node, LogIndex first, int bytesMax = 1 << 20) =>
         node.Group().ReadEntriesAsync(first, bytesMax, CancellationToken.None);

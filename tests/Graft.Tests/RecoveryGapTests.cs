@@ -10,115 +10,166 @@ namespace Graft.Tests;
 public sealed class RecoveryGapTests
 {
     [Fact]
-    public void A_lost_session_id_is_never_reused() => NodeWorld.Play(async world =>
-    {
-        (string survivor, ulong lost, LogIndex _, WriteId _) = await LoseAsync(world);
-
-        GraftNode recovered = await world.StartAsync(survivor);
-        for (int client = 0; client < 40; client++)
+    public void A_lost_session_id_is_never_reused() =>
+        NodeWorld.Play(async world =>
         {
-            // Open more sessions than the number of lost entries.
-            Assert.NotEqual(lost, await recovered.Group().OpenSessionAsync(TimeSpan.FromHours(1)));
-        }
+            (string survivor, ulong lost, LogIndex _, WriteId _) = await LoseAsync(world);
 
-        await Assert.ThrowsAsync<SessionExpiredException>(() => NodeWorld.WriteAsync(recovered, "again", new WriteOptions { Session = lost, Sequence = 1 }));
-    });
+            GraftNode recovered = await world.StartAsync(survivor);
+            for (int client = 0; client < 40; client++)
+            {
+                // Open more sessions than the number of lost entries.
+                Assert.NotEqual(lost, await recovered.Group().OpenSessionAsync(TimeSpan.FromHours(1)));
+            }
 
-    [Fact]
-    public void A_client_that_waits_for_its_lost_write_is_told_that_it_is_lost() => NodeWorld.Play(async world =>
-    {
-        (string survivor, ulong _, LogIndex lost, WriteId write) = await LoseAsync(world);
-
-        GraftNode recovered = await world.StartAsync(survivor);
-        Assert.Equal("4:after", await NodeWorld.WriteAsync(recovered, "after"));
-        ReadFailedException told = await Assert.ThrowsAsync<ReadFailedException>(() => NodeWorld.ReadAsync(recovered, ReadConsistency.AtLeast(lost)));
-        Assert.Equal(RejectReason.Superseded, told.Reason);
-        RejectedException settled = await Assert.ThrowsAsync<RejectedException>(async () => await recovered.Group().ResolveAsync(write));
-        Assert.Equal(RejectReason.Superseded, settled.Reason);
-
-        // A new member and a restarted node report the same.
-        world.Disks["new"] = new MemoryDisk();
-        GraftNode joined = await world.StartAsync("new", survivor);
-        await Assert.ThrowsAsync<ReadFailedException>(() => NodeWorld.ReadAsync(joined, ReadConsistency.AtLeast(lost)));
-        await world.StopAsync(survivor);
-        recovered = await world.StartAsync(survivor);
-        await Assert.ThrowsAsync<ReadFailedException>(() => NodeWorld.ReadAsync(recovered, ReadConsistency.AtLeast(lost)));
-    });
+            await Assert.ThrowsAsync<SessionExpiredException>(() =>
+                NodeWorld.WriteAsync(recovered, "again", new WriteOptions { Session = lost, Sequence = 1 })
+            );
+        });
 
     [Fact]
-    public void Surviving_entries_and_sessions_keep_their_ids() => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        ulong session = await world.Leader.Group().OpenSessionAsync(TimeSpan.FromHours(1));
-        var numbered = new WriteOptions { Session = session, Sequence = 1 };
-        WriteResult written = await world.Leader.Group().WriteAsync("kept"u8.ToArray(), numbered, CancellationToken.None);
-        await world.World.UntilAsync(() => world.Machines["b"].Applied.Count == 1, "the survivor has it");
-        await StopAllAsync(world);
-        ClusterRecovery.Recover(world.Disks["b"], [], new RecoveryOptions { Drawn = 7 });
-
-        GraftNode recovered = await world.StartAsync("b");
-
-        WriteResult again = await recovered.Group().WriteAsync("kept"u8.ToArray(), numbered, CancellationToken.None);
-        Assert.Equal((written.Index, "1:kept"), (again.Index, Encoding.UTF8.GetString(again.Answer.Span)));
-        Assert.Equal("kept", await NodeWorld.ReadAsync(recovered, ReadConsistency.AtLeast(written.Index)));
-        Assert.Equal("2:after", await NodeWorld.WriteAsync(recovered, "after"));
-    });
-
-    [Fact]
-    public void A_node_that_takes_no_snapshots_is_recovered_without_a_gap() => NodeWorld.Play(async world =>
-    {
-        world.Around = static (_, machine) => new Uncaptured(machine);
-        (string survivor, ulong _, LogIndex lost, WriteId _) = await LoseAsync(world);
-
-        GraftNode recovered = await world.StartAsync(survivor);
-
-        Assert.Equal("4:after", await NodeWorld.WriteAsync(recovered, "after"));
-        WriteResult written = await recovered.Group().WriteAsync("later"u8.ToArray(), default, CancellationToken.None);
-        Assert.True(written.Index <= lost, $"{written.Index} {lost}");
-    });
-
-    [Fact]
-    public void A_crash_before_the_gap_is_crossed_leaves_it_to_the_next_start() => NodeWorld.Play(async world =>
-    {
-        (string survivor, ulong _, LogIndex lost, WriteId _) = await LoseAsync(world);
-        GraftNode first = await world.StartAsync(survivor);
-        var killed = new List<MemoryDisk>();
-        while (!first.Group().IsLeader)
+    public void A_client_that_waits_for_its_lost_write_is_told_that_it_is_lost() =>
+        NodeWorld.Play(async world =>
         {
-            killed.Add(NodeWorld.CopyOf(world.Disks[survivor]));
-            await world.World.DelayAsync(TimeSpan.FromMilliseconds(50));
-        }
+            (string survivor, ulong _, LogIndex lost, WriteId write) = await LoseAsync(world);
 
-        await world.StopAsync(survivor);
-        foreach (MemoryDisk disk in killed)
-        {
-            world.Disks[survivor] = disk;
-            GraftNode node = await world.StartAsync(survivor);
-            WriteResult written = await node.Group().WriteAsync("after"u8.ToArray(), default, CancellationToken.None);
-            Assert.Equal("4:after", Encoding.UTF8.GetString(written.Answer.Span));
-            Assert.True(written.Index.Value > IndexGap.Stride && written.Index.Value < 2 * IndexGap.Stride, $"{written.Index} {lost}");
+            GraftNode recovered = await world.StartAsync(survivor);
+            Assert.Equal("4:after", await NodeWorld.WriteAsync(recovered, "after"));
+            ReadFailedException told = await Assert.ThrowsAsync<ReadFailedException>(() =>
+                NodeWorld.ReadAsync(recovered, ReadConsistency.AtLeast(lost))
+            );
+            Assert.Equal(RejectReason.Superseded, told.Reason);
+            RejectedException settled = await Assert.ThrowsAsync<RejectedException>(async () =>
+                await recovered.Group().ResolveAsync(write)
+            );
+            Assert.Equal(RejectReason.Superseded, settled.Reason);
+
+            // A new member and a restarted node report the same.
+            world.Disks["new"] = new MemoryDisk();
+            GraftNode joined = await world.StartAsync("new", survivor);
+            await Assert.ThrowsAsync<ReadFailedException>(() =>
+                NodeWorld.ReadAsync(joined, ReadConsistency.AtLeast(lost))
+            );
             await world.StopAsync(survivor);
-        }
-    });
+            recovered = await world.StartAsync(survivor);
+            await Assert.ThrowsAsync<ReadFailedException>(() =>
+                NodeWorld.ReadAsync(recovered, ReadConsistency.AtLeast(lost))
+            );
+        });
+
+    [Fact]
+    public void Surviving_entries_and_sessions_keep_their_ids() =>
+        NodeWorld.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            ulong session = await world.Leader.Group().OpenSessionAsync(TimeSpan.FromHours(1));
+            var numbered = new WriteOptions { Session = session, Sequence = 1 };
+            WriteResult written = await world
+                .Leader.Group()
+                .WriteAsync("kept"u8.ToArray(), numbered, CancellationToken.None);
+            await world.World.UntilAsync(() => world.Machines["b"].Applied.Count == 1, "the survivor has it");
+            await StopAllAsync(world);
+            ClusterRecovery.Recover(world.Disks["b"], [], new RecoveryOptions { Drawn = 7 });
+
+            GraftNode recovered = await world.StartAsync("b");
+
+            WriteResult again = await recovered
+                .Group()
+                .WriteAsync("kept"u8.ToArray(), numbered, CancellationToken.None);
+            Assert.Equal((written.Index, "1:kept"), (again.Index, Encoding.UTF8.GetString(again.Answer.Span)));
+            Assert.Equal("kept", await NodeWorld.ReadAsync(recovered, ReadConsistency.AtLeast(written.Index)));
+            Assert.Equal("2:after", await NodeWorld.WriteAsync(recovered, "after"));
+        });
+
+    [Fact]
+    public void A_node_that_takes_no_snapshots_is_recovered_without_a_gap() =>
+        NodeWorld.Play(async world =>
+        {
+            world.Around = static (_, machine) => new Uncaptured(machine);
+            (string survivor, ulong _, LogIndex lost, WriteId _) = await LoseAsync(world);
+
+            GraftNode recovered = await world.StartAsync(survivor);
+
+            Assert.Equal("4:after", await NodeWorld.WriteAsync(recovered, "after"));
+            WriteResult written = await recovered
+                .Group()
+                .WriteAsync("later"u8.ToArray(), default, CancellationToken.None);
+            Assert.True(written.Index <= lost, $"{written.Index} {lost}");
+        });
+
+    [Fact]
+    public void A_crash_before_the_gap_is_crossed_leaves_it_to_the_next_start() =>
+        NodeWorld.Play(async world =>
+        {
+            (string survivor, ulong _, LogIndex lost, WriteId _) = await LoseAsync(world);
+            GraftNode first = await world.StartAsync(survivor);
+            var killed = new List<MemoryDisk>();
+            while (!first.Group().IsLeader)
+            {
+                killed.Add(NodeWorld.CopyOf(world.Disks[survivor]));
+                await world.World.DelayAsync(TimeSpan.FromMilliseconds(50));
+            }
+
+            await world.StopAsync(survivor);
+            foreach (MemoryDisk disk in killed)
+            {
+                world.Disks[survivor] = disk;
+                GraftNode node = await world.StartAsync(survivor);
+                WriteResult written = await node.Group()
+                    .WriteAsync("after"u8.ToArray(), default, CancellationToken.None);
+                Assert.Equal("4:after", Encoding.UTF8.GetString(written.Answer.Span));
+                Assert.True(
+                    written.Index.Value > IndexGap.Stride && written.Index.Value < 2 * IndexGap.Stride,
+                    $"{written.Index} {lost}"
+                );
+                await world.StopAsync(survivor);
+            }
+        });
 
     [Fact]
     public void Each_recovery_has_a_gap_of_its_own()
     {
         var marks = new SkippedEntrySet();
         ulong kept = IndexGap.Stride + 5;
-        foreach (ulong mark in (ulong[])[17, 21, IndexGap.EndAfter(new LogIndex(22)).Value, kept + 1, IndexGap.EndAfter(new LogIndex(kept)).Value])
+        foreach (
+            ulong mark in (ulong[])
+                [
+                    17,
+                    21,
+                    IndexGap.EndAfter(new LogIndex(22)).Value,
+                    kept + 1,
+                    IndexGap.EndAfter(new LogIndex(kept)).Value,
+                ]
+        )
         {
             marks.Add(new LogIndex(mark));
         }
 
-        ulong[] held = [16, 17, 20, 21, 22, IndexGap.Stride - 1, IndexGap.Stride, kept, kept + 1, (2 * IndexGap.Stride) - 1, 2 * IndexGap.Stride, (2 * IndexGap.Stride) + 1];
+        ulong[] held =
+        [
+            16,
+            17,
+            20,
+            21,
+            22,
+            IndexGap.Stride - 1,
+            IndexGap.Stride,
+            kept,
+            kept + 1,
+            (2 * IndexGap.Stride) - 1,
+            2 * IndexGap.Stride,
+            (2 * IndexGap.Stride) + 1,
+        ];
         Assert.Equal(
             [false, false, false, true, true, true, false, false, true, true, false, false],
-            held.Select(index => IndexGap.Holds(marks, new LogIndex(index))));
+            held.Select(index => IndexGap.Holds(marks, new LogIndex(index)))
+        );
     }
 
     // Creates a session, an entry and a write that only the two lost nodes have, then recovers from the survivor.
-    private static async Task<(string Survivor, ulong Session, LogIndex Index, WriteId Write)> LoseAsync(NodeWorld world)
+    private static async Task<(string Survivor, ulong Session, LogIndex Index, WriteId Write)> LoseAsync(
+        NodeWorld world
+    )
     {
         await world.StartThreeAsync();
         for (int i = 0; i < 3; i++)
@@ -126,7 +177,10 @@ public sealed class RecoveryGapTests
             await NodeWorld.WriteAsync(world.Leader, $"kept{i}");
         }
 
-        await world.World.UntilAsync(() => world.Machines.Values.All(static machine => machine.Applied.Count == 3), "all have all");
+        await world.World.UntilAsync(
+            () => world.Machines.Values.All(static machine => machine.Applied.Count == 3),
+            "all have all"
+        );
         string leader = world.Nodes.Single(static pair => pair.Value.Group().IsLeader).Key;
         string survivor = world.Nodes.Keys.First(name => name != leader);
         string[] others = [.. world.Nodes.Keys.Where(name => name != survivor)];
@@ -142,7 +196,11 @@ public sealed class RecoveryGapTests
 
         GraftGroup group = world.Nodes[leader].Group();
         ulong session = await group.OpenSessionAsync(TimeSpan.FromHours(1));
-        WriteResult written = await group.WriteAsync("lost20"u8.ToArray(), new WriteOptions { Session = session, Sequence = 1 }, CancellationToken.None);
+        WriteResult written = await group.WriteAsync(
+            "lost20"u8.ToArray(),
+            new WriteOptions { Session = session, Sequence = 1 },
+            CancellationToken.None
+        );
         var write = new WriteId(new EntryId((await group.StatusAsync()).Term, written.Index), 0, 0);
         await StopAllAsync(world);
         foreach (string other in others)
@@ -166,9 +224,11 @@ public sealed class RecoveryGapTests
     {
         public ValueTask ApplyAsync(CommandBatch batch) => machine.ApplyAsync(batch);
 
-        public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) => machine.QueryAsync(query, cancellation);
+        public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
+            machine.QueryAsync(query, cancellation);
 
-        public ValueTask<IStateImage> CaptureAsync() => throw new NotSupportedException("This machine takes no snapshots.");
+        public ValueTask<IStateImage> CaptureAsync() =>
+            throw new NotSupportedException("This machine takes no snapshots.");
 
         public ValueTask RestoreAsync(Stream image) => machine.RestoreAsync(image);
     }

@@ -10,111 +10,134 @@ public sealed class RemovalTests
     private static readonly NodeIdentity Identity = new(new ClusterId(7), new NodeId(5));
 
     [Fact]
-    public void A_removal_is_remembered_across_restarts_without_peers() => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
-        await world.Leader.Group().Roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(gone.Id)));
-        LogIndex index = (await gone.Removed).Index;
-        string[] names = [.. world.Nodes.Keys];
-        foreach (string each in names)
+    public void A_removal_is_remembered_across_restarts_without_peers() =>
+        NodeWorld.Play(async world =>
         {
-            await world.StopAsync(each);
-        }
+            await world.StartThreeAsync();
+            (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
+            await world.Leader.Group().Roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(gone.Id)));
+            LogIndex index = (await gone.Removed).Index;
+            string[] names = [.. world.Nodes.Keys];
+            foreach (string each in names)
+            {
+                await world.StopAsync(each);
+            }
 
-        GraftNode back = await world.StartAsync(name);
+            GraftNode back = await world.StartAsync(name);
 
-        Assert.Equal(NodeOrigin.Removed, back.Origin);
-        Assert.Equal((index, false), ((await back.Removed).Index, (await back.Removed).ShallStop));
-        Assert.Equal(RejectReason.Removed, (await Assert.ThrowsAsync<RejectedException>(() => NodeWorld.WriteAsync(back, "x"))).Reason);
+            Assert.Equal(NodeOrigin.Removed, back.Origin);
+            Assert.Equal((index, false), ((await back.Removed).Index, (await back.Removed).ShallStop));
+            Assert.Equal(
+                RejectReason.Removed,
+                (await Assert.ThrowsAsync<RejectedException>(() => NodeWorld.WriteAsync(back, "x"))).Reason
+            );
 
-        // The read must fail immediately, not at its timeout.
-        long before = world.World.Time.GetTimestamp();
-        ReadFailedException unread = await Assert.ThrowsAsync<ReadFailedException>(() => NodeWorld.ReadAsync(back));
-        Assert.Equal(RejectReason.Removed, unread.Reason);
-        Assert.Contains($"by the configuration at index {index}; ask a member", unread.Message, StringComparison.Ordinal);
-        Assert.InRange(world.World.Time.GetElapsedTime(before), TimeSpan.Zero, TimeSpan.FromSeconds(1));
-    });
+            // The read must fail immediately, not at its timeout.
+            long before = world.World.Time.GetTimestamp();
+            ReadFailedException unread = await Assert.ThrowsAsync<ReadFailedException>(() => NodeWorld.ReadAsync(back));
+            Assert.Equal(RejectReason.Removed, unread.Reason);
+            Assert.Contains(
+                $"by the configuration at index {index}; ask a member",
+                unread.Message,
+                StringComparison.Ordinal
+            );
+            Assert.InRange(world.World.Time.GetElapsedTime(before), TimeSpan.Zero, TimeSpan.FromSeconds(1));
+        });
 
     [Fact]
-    public void A_node_that_was_removed_while_it_was_away_knows_it_when_it_is_up() => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
-        await world.StopAsync(name);
-        await world.Leader.Group().ChangeMembersAsync(MembershipChange.None.Remove(gone.Id));
+    public void A_node_that_was_removed_while_it_was_away_knows_it_when_it_is_up() =>
+        NodeWorld.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
+            await world.StopAsync(name);
+            await world.Leader.Group().ChangeMembersAsync(MembershipChange.None.Remove(gone.Id));
 
-        GraftNode back = await world.StartAsync(name);
+            GraftNode back = await world.StartAsync(name);
 
-        Assert.Equal(NodeOrigin.Removed, back.Origin);
-        Assert.True(back.Removed.IsCompleted);
-    });
+            Assert.Equal(NodeOrigin.Removed, back.Origin);
+            Assert.True(back.Removed.IsCompleted);
+        });
 
     // Seed 10092 of the full-node simulation: the bootstrap node has no seeds, and its log lists only nodes that are
     // also gone.
     [Fact]
-    public void A_node_learns_of_its_removal_from_its_join_seeds() => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        NodeId[] first = [.. world.Nodes.Values.Select(static node => node.Id)];
-        await world.StopAsync("a");
-        GraftNode successor = await world.StartAsync("d", "b", "c");
-        await world.Leader.Group().Roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(first[0]).Remove(first[1]).Remove(first[2])));
-        await world.World.UntilAsync(() => successor.Group().IsLeader, "the one that came last leads alone");
-        await world.StopAsync("b");
-        await world.StopAsync("c");
+    public void A_node_learns_of_its_removal_from_its_join_seeds() =>
+        NodeWorld.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            NodeId[] first = [.. world.Nodes.Values.Select(static node => node.Id)];
+            await world.StopAsync("a");
+            GraftNode successor = await world.StartAsync("d", "b", "c");
+            await world
+                .Leader.Group()
+                .Roster.ChangeNowAsync(
+                    new MembersRequest(MembershipChange.None.Remove(first[0]).Remove(first[1]).Remove(first[2]))
+                );
+            await world.World.UntilAsync(() => successor.Group().IsLeader, "the one that came last leads alone");
+            await world.StopAsync("b");
+            await world.StopAsync("c");
 
-        GraftNode back = await world.StartAsync("a");
-        await world.World.DelayAsync(TimeSpan.FromMinutes(2));
-        Assert.False(back.Removed.IsCompleted);
-        await world.StopAsync("a");
-        back = await world.StartAsync("a", "d");
+            GraftNode back = await world.StartAsync("a");
+            await world.World.DelayAsync(TimeSpan.FromMinutes(2));
+            Assert.False(back.Removed.IsCompleted);
+            await world.StopAsync("a");
+            back = await world.StartAsync("a", "d");
 
-        await world.World.UntilAsync(() => back.Removed.IsCompleted, "it knows that it was removed");
-    });
+            await world.World.UntilAsync(() => back.Removed.IsCompleted, "it knows that it was removed");
+        });
 
     // Seed 1412 of the full-node simulation: a witness replied first, and a witness knows no addresses.
     [Fact]
-    public void A_witness_alone_can_tell_a_node_of_its_removal() => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        NodeId[] first = [.. world.Nodes.Values.Select(static node => node.Id)];
-        await world.StopAsync("a");
-        world.Configure = static (name, options) => options.JoinAs = name == "w" ? MemberKind.Witness : MemberKind.Voter;
-        foreach (string name in (string[])["d", "e", "w"])
+    public void A_witness_alone_can_tell_a_node_of_its_removal() =>
+        NodeWorld.Play(async world =>
         {
-            await world.StartAsync(name, "b", "c");
-        }
+            await world.StartThreeAsync();
+            NodeId[] first = [.. world.Nodes.Values.Select(static node => node.Id)];
+            await world.StopAsync("a");
+            world.Configure = static (name, options) =>
+                options.JoinAs = name == "w" ? MemberKind.Witness : MemberKind.Voter;
+            foreach (string name in (string[])["d", "e", "w"])
+            {
+                await world.StartAsync(name, "b", "c");
+            }
 
-        await world.Leader.Group().Roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(first[0]).Remove(first[1]).Remove(first[2])));
-        await world.StopAsync("b");
-        await world.StopAsync("c");
+            await world
+                .Leader.Group()
+                .Roster.ChangeNowAsync(
+                    new MembersRequest(MembershipChange.None.Remove(first[0]).Remove(first[1]).Remove(first[2]))
+                );
+            await world.StopAsync("b");
+            await world.StopAsync("c");
 
-        GraftNode back = await world.StartAsync("a", "w");
+            GraftNode back = await world.StartAsync("a", "w");
 
-        await world.World.UntilAsync(() => back.Removed.IsCompleted, "it knows that it was removed");
-    });
+            await world.World.UntilAsync(() => back.Removed.IsCompleted, "it knows that it was removed");
+        });
 
     // Seed 10115 of the full-node simulation: the node had recorded its removal but still considered itself a member.
     [Fact]
-    public void A_node_detects_its_removal_from_its_own_log_at_startup() => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        (string name, GraftNode gone) = world.Nodes.First(static pair => pair.Value.Group().IsLeader);
-
-        // Skip the leadership transfer, as for a node that became leader in the middle of the change.
-        await gone.Runtime.Find(GraftNode.DefaultGroup)!.ChangeMembersAsync(new MembersRequest(MembershipChange.None.Remove(gone.Id)));
-        await gone.Removed;
-        Assert.False(gone.Group().Members.Contains(gone.Id));
-        foreach (string each in world.Nodes.Keys.ToArray())
+    public void A_node_detects_its_removal_from_its_own_log_at_startup() =>
+        NodeWorld.Play(async world =>
         {
-            await world.StopAsync(each);
-        }
+            await world.StartThreeAsync();
+            (string name, GraftNode gone) = world.Nodes.First(static pair => pair.Value.Group().IsLeader);
 
-        GraftNode back = await world.StartAsync(name);
+            // Skip the leadership transfer, as for a node that became leader in the middle of the change.
+            await gone
+                .Runtime.Find(GraftNode.DefaultGroup)!
+                .ChangeMembersAsync(new MembersRequest(MembershipChange.None.Remove(gone.Id)));
+            await gone.Removed;
+            Assert.False(gone.Group().Members.Contains(gone.Id));
+            foreach (string each in world.Nodes.Keys.ToArray())
+            {
+                await world.StopAsync(each);
+            }
 
-        Assert.Equal(NodeOrigin.Removed, back.Origin);
-    });
+            GraftNode back = await world.StartAsync(name);
+
+            Assert.Equal(NodeOrigin.Removed, back.Origin);
+        });
 
     // Seed 90106 of the full-node simulation: a newly added node restarted, and a member that had not seen the change
     // either reported it as a non-member.
@@ -132,72 +155,90 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void A_readded_node_is_a_member_after_a_restart() => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
-        Roster roster = world.Leader.Group().Roster;
-        await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(gone.Id)));
-        await gone.Removed;
-        await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Add(gone.Id)) { Addresses = [(gone.Id, NodeWorld.At(name))] });
-        await world.World.UntilAsync(() => gone.Group().Members.Find(gone.Id) is { Role: MemberRole.Voter }, "it's a voter again");
+    public void A_readded_node_is_a_member_after_a_restart() =>
+        NodeWorld.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
+            Roster roster = world.Leader.Group().Roster;
+            await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(gone.Id)));
+            await gone.Removed;
+            await roster.ChangeNowAsync(
+                new MembersRequest(MembershipChange.None.Add(gone.Id)) { Addresses = [(gone.Id, NodeWorld.At(name))] }
+            );
+            await world.World.UntilAsync(
+                () => gone.Group().Members.Find(gone.Id) is { Role: MemberRole.Voter },
+                "it's a voter again"
+            );
 
-        await world.StopAsync(name);
-        GraftNode back = await world.StartAsync(name);
+            await world.StopAsync(name);
+            GraftNode back = await world.StartAsync(name);
 
-        Assert.Equal(NodeOrigin.Known, back.Origin);
-        Assert.Equal("1:x", await NodeWorld.WriteAsync(back, "x"));
-        Assert.False(back.Removed.IsCompleted);
-    });
+            Assert.Equal(NodeOrigin.Known, back.Origin);
+            Assert.Equal("1:x", await NodeWorld.WriteAsync(back, "x"));
+            Assert.False(back.Removed.IsCompleted);
+        });
 
     [Fact]
-    public void The_removal_marker_is_deleted_when_the_node_is_readded() => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
-        Roster roster = world.Leader.Group().Roster;
-        await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(gone.Id)));
-        await gone.Removed;
-        await world.World.DelayAsync(TimeSpan.FromSeconds(10));
-        Assert.True(world.Disks[name].FileExists("removed"));
+    public void The_removal_marker_is_deleted_when_the_node_is_readded() =>
+        NodeWorld.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
+            Roster roster = world.Leader.Group().Roster;
+            await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(gone.Id)));
+            await gone.Removed;
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            Assert.True(world.Disks[name].FileExists("removed"));
 
-        await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Add(gone.Id)) { Addresses = [(gone.Id, NodeWorld.At(name))] });
-        await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            await roster.ChangeNowAsync(
+                new MembersRequest(MembershipChange.None.Add(gone.Id)) { Addresses = [(gone.Id, NodeWorld.At(name))] }
+            );
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
 
-        Assert.False(world.Disks[name].FileExists("removed"));
-    });
+            Assert.False(world.Disks[name].FileExists("removed"));
+        });
 
     // The node may be re-added before its next poll and never notice its removal, but its name was deleted anyway.
     [Theory]
     [InlineData(0)]
     [InlineData(300)]
-    public void A_readded_node_announces_its_name(int pause) => NodeWorld.Play(async world =>
-    {
-        world.Configure = static (name, options) => options.Name = $"called-{name}";
-        await world.StartThreeAsync();
-        (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
-        Roster roster = world.Leader.Group().Roster;
-        await world.World.DelayAsync(TimeSpan.FromSeconds(10));
-        await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(gone.Id)));
-        await world.World.DelayAsync(TimeSpan.FromMilliseconds(pause));
-        await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Add(gone.Id)) { Addresses = [(gone.Id, NodeWorld.At(name))] });
-        await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+    public void A_readded_node_announces_its_name(int pause) =>
+        NodeWorld.Play(async world =>
+        {
+            world.Configure = static (name, options) => options.Name = $"called-{name}";
+            await world.StartThreeAsync();
+            (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
+            Roster roster = world.Leader.Group().Roster;
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(gone.Id)));
+            await world.World.DelayAsync(TimeSpan.FromMilliseconds(pause));
+            await roster.ChangeNowAsync(
+                new MembersRequest(MembershipChange.None.Add(gone.Id)) { Addresses = [(gone.Id, NodeWorld.At(name))] }
+            );
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
 
-        Assert.Equal($"called-{name}", (await roster.ListAsync(cancellation: TestContext.Current.CancellationToken)).Find(gone.Id)?.Name);
-    });
+            Assert.Equal(
+                $"called-{name}",
+                (await roster.ListAsync(cancellation: TestContext.Current.CancellationToken)).Find(gone.Id)?.Name
+            );
+        });
 
     [Fact]
-    public void An_explicitly_announced_address_is_not_overwritten() => NodeWorld.Play(async world =>
-    {
-        await world.StartThreeAsync();
-        GraftNode node = world.Nodes.First(static pair => !pair.Value.Group().IsLeader).Value;
-        await world.World.DelayAsync(TimeSpan.FromSeconds(10));
-        await world.Leader.Group().AnnounceAsync(node.Id, NodeWorld.At("elsewhere"));
-        await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+    public void An_explicitly_announced_address_is_not_overwritten() =>
+        NodeWorld.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            GraftNode node = world.Nodes.First(static pair => !pair.Value.Group().IsLeader).Value;
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            await world.Leader.Group().AnnounceAsync(node.Id, NodeWorld.At("elsewhere"));
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
 
-        MembersView members = await world.Leader.Group().Roster.ListAsync(cancellation: TestContext.Current.CancellationToken);
-        Assert.Equal(NodeWorld.At("elsewhere").ToString(), members.Find(node.Id)?.Address);
-    });
+            MembersView members = await world
+                .Leader.Group()
+                .Roster.ListAsync(cancellation: TestContext.Current.CancellationToken);
+            Assert.Equal(NodeWorld.At("elsewhere").ToString(), members.Find(node.Id)?.Address);
+        });
 
     [Fact]
     public void A_removal_marker_is_read_only_by_the_node_that_wrote_it()
@@ -206,12 +247,18 @@ public sealed class RemovalTests
         Assert.Empty(RemovalMarker.Read(disk, Identity));
         var removal = new RemovedCall(new LogIndex(77), ShallStop: false, [(new NodeId(6), "n6:4001")]);
         RemovalMarker.Write(disk, Identity, new SortedDictionary<GroupId, RemovedCall>());
-        RemovalMarker.Write(disk, Identity, new SortedDictionary<GroupId, RemovedCall> { [new GroupId(1)] = removal, [new GroupId(9)] = removal });
+        RemovalMarker.Write(
+            disk,
+            Identity,
+            new SortedDictionary<GroupId, RemovedCall> { [new GroupId(1)] = removal, [new GroupId(9)] = removal }
+        );
 
         SortedDictionary<GroupId, RemovedCall> read = RemovalMarker.Read(disk, Identity);
 
         Assert.Equal([new GroupId(1), new GroupId(9)], read.Keys);
-        Assert.All(read.Values, each => Assert.Equal((removal.Index, removal.Successors.Single()), (each.Index, each.Successors.Single())));
+        Assert.All(read.Values, each =>
+            Assert.Equal((removal.Index, removal.Successors.Single()), (each.Index, each.Successors.Single()))
+        );
         Assert.Empty(RemovalMarker.Read(disk, Identity with { Node = new NodeId(6) }));
         RemovalMarker.Delete(disk);
         Assert.Empty(RemovalMarker.Read(disk, Identity));
@@ -221,7 +268,11 @@ public sealed class RemovalTests
     public void A_corrupt_removal_marker_is_ignored()
     {
         var disk = new MemoryDisk();
-        RemovalMarker.Write(disk, Identity, new SortedDictionary<GroupId, RemovedCall> { [new GroupId(1)] = new(new LogIndex(77), false, []) });
+        RemovalMarker.Write(
+            disk,
+            Identity,
+            new SortedDictionary<GroupId, RemovedCall> { [new GroupId(1)] = new(new LogIndex(77), false, []) }
+        );
         using IDiskFile file = disk.Open("removed", DiskAccess.ReadWrite);
         byte[] note = new byte[file.Length];
         Assert.Equal(note.Length, file.Read(note, 0));

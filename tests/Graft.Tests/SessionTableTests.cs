@@ -18,7 +18,10 @@ public sealed class SessionTableTests
         Assert.Equal(SessionVerdict.Apply, table.Check(new LogIndex(2), Numbered(session, 1), out _));
         table.Record(session, 1, "yes"u8.ToArray());
 
-        Assert.Equal(SessionVerdict.Answered, table.Check(new LogIndex(3), Numbered(session, 1), out SessionAnswer answer));
+        Assert.Equal(
+            SessionVerdict.Answered,
+            table.Check(new LogIndex(3), Numbered(session, 1), out SessionAnswer answer)
+        );
         Assert.Equal("yes", Encoding.UTF8.GetString(answer.Answer.Span));
         Assert.Equal(new LogIndex(2), answer.Index);
     }
@@ -62,9 +65,15 @@ public sealed class SessionTableTests
             table.Open(new LogIndex(10 + i), clock: 3, Minute);
         }
 
-        Assert.Equal(SessionVerdict.Answered, table.Check(new LogIndex(90_000), write with { SessionTicks = Minute.Ticks }, out SessionAnswer answer));
+        Assert.Equal(
+            SessionVerdict.Answered,
+            table.Check(new LogIndex(90_000), write with { SessionTicks = Minute.Ticks }, out SessionAnswer answer)
+        );
         Assert.Equal(new LogIndex(1), answer.Index);
-        Assert.Equal(SessionVerdict.Expired, table.Check(new LogIndex(90_001), write with { SessionTicks = Minute.Ticks + 1 }, out _));
+        Assert.Equal(
+            SessionVerdict.Expired,
+            table.Check(new LogIndex(90_001), write with { SessionTicks = Minute.Ticks + 1 }, out _)
+        );
         Assert.Equal(SessionVerdict.Expired, table.Check(new LogIndex(90_002), write, out _));
     }
 
@@ -82,15 +91,24 @@ public sealed class SessionTableTests
     public void A_single_write_is_refused_where_it_could_not_be_remembered()
     {
         var table = new SessionTable();
-        Assert.Equal(SessionVerdict.Expired, table.Check(new LogIndex(1), Single(1, SingleWrite.LifetimeMax.Ticks + 2, clock: 1), out _));
+        Assert.Equal(
+            SessionVerdict.Expired,
+            table.Check(new LogIndex(1), Single(1, SingleWrite.LifetimeMax.Ticks + 2, clock: 1), out _)
+        );
         for (ulong i = 1; i <= SessionTable.SinglesMax; i++)
         {
-            Assert.Equal(SessionVerdict.Apply, table.Check(new LogIndex(1 + i), Single(i, Minute.Ticks, clock: 1), out _));
+            Assert.Equal(
+                SessionVerdict.Apply,
+                table.Check(new LogIndex(1 + i), Single(i, Minute.Ticks, clock: 1), out _)
+            );
         }
 
         EntryEnvelope next = Single(SessionTable.SinglesMax + 1, Minute.Ticks * 2, clock: 1);
         Assert.Equal(SessionVerdict.Expired, table.Check(new LogIndex(20_000), next, out _));
-        Assert.Equal(SessionVerdict.Apply, table.Check(new LogIndex(20_001), next with { SessionTicks = Minute.Ticks + 1 }, out _));
+        Assert.Equal(
+            SessionVerdict.Apply,
+            table.Check(new LogIndex(20_001), next with { SessionTicks = Minute.Ticks + 1 }, out _)
+        );
         Assert.Equal(1, table.Count);
     }
 
@@ -99,10 +117,16 @@ public sealed class SessionTableTests
     {
         SessionTable table = Opened(out ulong session);
 
-        Assert.Equal(SessionVerdict.Apply, table.Check(new LogIndex(2), Numbered(session, 1) with { SessionTicks = Minute.Ticks }, out _));
+        Assert.Equal(
+            SessionVerdict.Apply,
+            table.Check(new LogIndex(2), Numbered(session, 1) with { SessionTicks = Minute.Ticks }, out _)
+        );
         table.Open(new LogIndex(3), Minute.Ticks * 3, Minute);
 
-        Assert.Equal(SessionVerdict.Expired, table.Check(new LogIndex(4), Numbered(session, 2) with { SessionTicks = 0 }, out _));
+        Assert.Equal(
+            SessionVerdict.Expired,
+            table.Check(new LogIndex(4), Numbered(session, 2) with { SessionTicks = 0 }, out _)
+        );
         Assert.Equal(Minute.Ticks * 3, table.Clock);
     }
 
@@ -121,7 +145,10 @@ public sealed class SessionTableTests
         Assert.InRange(table.Count, SessionTable.SessionsMax / 2, SessionTable.SessionsMax);
         Assert.Equal(SessionVerdict.Apply, table.Check(new LogIndex(99_999), Numbered(1, 1), out _));
         Assert.Equal(SessionVerdict.Expired, table.Check(new LogIndex(99_999), Numbered(2, 1), out _));
-        Assert.Equal(SessionVerdict.Apply, table.Check(new LogIndex(99_999), Numbered(SessionTable.SessionsMax, 1), out _));
+        Assert.Equal(
+            SessionVerdict.Apply,
+            table.Check(new LogIndex(99_999), Numbered(SessionTable.SessionsMax, 1), out _)
+        );
     }
 
     [Fact]
@@ -157,7 +184,10 @@ public sealed class SessionTableTests
         Assert.All([table, read], each =>
         {
             Assert.Equal(SessionVerdict.TooLarge, each.Check(new LogIndex(4), Numbered(session, 1), out _));
-            Assert.Equal(SessionVerdict.Answered, each.Check(new LogIndex(4), Numbered(session, 2), out SessionAnswer kept));
+            Assert.Equal(
+                SessionVerdict.Answered,
+                each.Check(new LogIndex(4), Numbered(session, 2), out SessionAnswer kept)
+            );
             Assert.Equal(SessionTable.AnswerMax, kept.Answer.Length);
         });
     }
@@ -228,14 +258,19 @@ public sealed class SessionTableTests
         return Numbered(name.Session, name.Sequence) with { SessionTicks = clock };
     }
 
-    private static EntryEnvelope Numbered(ulong session, ulong sequence) => new(WriteForm.Command, 0, 0, session, sequence, 0, 0);
+    private static EntryEnvelope Numbered(ulong session, ulong sequence) =>
+        new(WriteForm.Command, 0, 0, session, sequence, 0, 0);
 
-    private static async Task<(TestMachine Machine, byte[] State)> ApplyAsync(StoredEntry[] log, SeededRandom random, int batch)
+    private static async Task<(TestMachine Machine, byte[] State)> ApplyAsync(
+        StoredEntry[] log,
+        SeededRandom random,
+        int batch
+    )
     {
         var machine = new TestMachine();
         var host = new Host();
         var applier = new Applier(ApplierHarness.Context, machine, host);
-        for (int at = 0; at < log.Length;)
+        for (int at = 0; at < log.Length; )
         {
             var work = new ApplyWork();
             for (int count = random.Next(1, batch); count > 0 && at < log.Length; count--)
@@ -258,47 +293,31 @@ public sealed class SessionTableTests
     {
         internal TaskCompletionSource<CapturedState> Done { get; } = new();
 
-        public void Applied(ApplyWork work)
-        {
-        }
+        public void Applied(ApplyWork work) { }
 
         public void ApplyHalted(ApplyHaltedException why) => Done.TrySetException(why);
 
         public void ApplierFailed(Exception bug) => Done.TrySetException(bug);
 
-        public void AddressChanged(NodeId node, string address)
-        {
-        }
+        public void AddressChanged(NodeId node, string address) { }
 
-        public void GroupCreated(GroupId group, Membership members, LogIndex at)
-        {
-        }
+        public void GroupCreated(GroupId group, Membership members, LogIndex at) { }
 
         public void Captured(CapturedState captured) => Done.TrySetResult(captured);
 
         public void CaptureRefused(NotSupportedException refusal) => Done.TrySetException(refusal);
 
-        public void Opened(StatePosition position)
-        {
-        }
+        public void Opened(StatePosition position) { }
 
-        public void Restored(EntryId snapshot, StatePosition position)
-        {
-        }
+        public void Restored(EntryId snapshot, StatePosition position) { }
 
         public void DigestBegun(LogIndex entry, IStateDigest digest) => digest.Dispose();
 
-        public void DigestReported(DigestReport report)
-        {
-        }
+        public void DigestReported(DigestReport report) { }
 
-        public void EntrySkipped(LogIndex entry)
-        {
-        }
+        public void EntrySkipped(LogIndex entry) { }
 
-        public void SkipReached(LogIndex entry, bool isMissed)
-        {
-        }
+        public void SkipReached(LogIndex entry, bool isMissed) { }
 
         public void ReportNotice(string text) => Done.TrySetException(new InvalidOperationException(text));
     }

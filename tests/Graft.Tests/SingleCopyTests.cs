@@ -8,62 +8,71 @@ public sealed class SingleCopyTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_group_of_two_members_and_a_witness_outlives_its_leader(bool isSecondCopyLate) => Play(async (world, leader, other) =>
-    {
-        // The leader dies a few milliseconds after a write starts, before the second member has it.
-        if (isSecondCopyLate)
-        {
-            world.Network.Cut(leader, other);
-        }
+    public void A_group_of_two_members_and_a_witness_outlives_its_leader(bool isSecondCopyLate) =>
+        Play(
+            async (world, leader, other) =>
+            {
+                // The leader dies a few milliseconds after a write starts, before the second member has it.
+                if (isSecondCopyLate)
+                {
+                    world.Network.Cut(leader, other);
+                }
 
-        Task<string> writing = NodeWorld.WriteAsync(world.Nodes[leader], "late");
-        await world.World.DelayAsync(TimeSpan.FromMilliseconds(50));
-        Assert.Equal(!isSecondCopyLate, writing.IsCompletedSuccessfully);
-        Isolate(world, leader, other);
+                Task<string> writing = NodeWorld.WriteAsync(world.Nodes[leader], "late");
+                await world.World.DelayAsync(TimeSpan.FromMilliseconds(50));
+                Assert.Equal(!isSecondCopyLate, writing.IsCompletedSuccessfully);
+                Isolate(world, leader, other);
 
-        await world.World.UntilAsync(() => world.Nodes[other].Group().IsLeader, "the second member leads");
-        await NodeWorld.WriteAsync(world.Nodes[other], "after");
-        Assert.Equal(isSecondCopyLate ? ["before", "after"] : ["before", "late", "after"], world.Machines[other].Applied);
-    });
+                await world.World.UntilAsync(() => world.Nodes[other].Group().IsLeader, "the second member leads");
+                await NodeWorld.WriteAsync(world.Nodes[other], "after");
+                Assert.Equal(
+                    isSecondCopyLate ? ["before", "after"] : ["before", "late", "after"],
+                    world.Machines[other].Applied
+                );
+            }
+        );
 
     [Fact]
-    public void The_leader_reports_when_writes_have_a_single_copy() => Play(
-        async (world, leader, other) =>
+    public void The_leader_reports_when_writes_have_a_single_copy() =>
+        Play(
+            async (world, leader, other) =>
+            {
+                Assert.Null((await world.Nodes[leader].Group().StatusAsync()).CopyShortage);
+                await world.StopAsync(other);
+                await NodeWorld.WriteAsync(world.Nodes[leader], "alone");
+
+                GroupStatus status = await world.Nodes[leader].Group().StatusAsync();
+                Assert.True(status.CopyShortage is { IsSingleCopy: true });
+                Assert.Contains("Single copy", status.Explain(), StringComparison.Ordinal);
+
+                await world.StartAsync(other, leader);
+                await world.World.UntilAsync(() => world.Machines[other].Applied.Count == 2, "it has all again");
+                await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+                Assert.Null((await world.Nodes[leader].Group().StatusAsync()).CopyShortage);
+
+                // Having caught up, it can become leader.
+                Isolate(world, leader, other);
+                await world.World.UntilAsync(() => world.Nodes[other].Group().IsLeader, "the second member leads");
+            },
+            log => Assert.Equal((1, 1), (log.Count(1217), log.Count(1218)))
+        );
+
+    private static void Play(Func<NodeWorld, string, string, Task> story, Action<TestLog>? then = null) =>
+        NodeWorld.Play(async world =>
         {
-            Assert.Null((await world.Nodes[leader].Group().StatusAsync()).CopyShortage);
-            await world.StopAsync(other);
-            await NodeWorld.WriteAsync(world.Nodes[leader], "alone");
-
-            GroupStatus status = await world.Nodes[leader].Group().StatusAsync();
-            Assert.True(status.CopyShortage is { IsSingleCopy: true });
-            Assert.Contains("Single copy", status.Explain(), StringComparison.Ordinal);
-
-            await world.StartAsync(other, leader);
-            await world.World.UntilAsync(() => world.Machines[other].Applied.Count == 2, "it has all again");
+            var logs = new Dictionary<string, TestLog>(StringComparer.Ordinal);
+            world.Configure = (name, options) =>
+            {
+                options.JoinAs = name == "c" ? MemberKind.Witness : MemberKind.Voter;
+                options.Logger = logs.TryGetValue(name, out TestLog? log) ? log : logs[name] = new TestLog();
+            };
+            await world.StartThreeAsync();
+            await NodeWorld.WriteAsync(world.Leader, "before");
             await world.World.DelayAsync(TimeSpan.FromSeconds(1));
-            Assert.Null((await world.Nodes[leader].Group().StatusAsync()).CopyShortage);
-
-            // Having caught up, it can become leader.
-            Isolate(world, leader, other);
-            await world.World.UntilAsync(() => world.Nodes[other].Group().IsLeader, "the second member leads");
-        },
-        log => Assert.Equal((1, 1), (log.Count(1217), log.Count(1218))));
-
-    private static void Play(Func<NodeWorld, string, string, Task> story, Action<TestLog>? then = null) => NodeWorld.Play(async world =>
-    {
-        var logs = new Dictionary<string, TestLog>(StringComparer.Ordinal);
-        world.Configure = (name, options) =>
-        {
-            options.JoinAs = name == "c" ? MemberKind.Witness : MemberKind.Voter;
-            options.Logger = logs.TryGetValue(name, out TestLog? log) ? log : logs[name] = new TestLog();
-        };
-        await world.StartThreeAsync();
-        await NodeWorld.WriteAsync(world.Leader, "before");
-        await world.World.DelayAsync(TimeSpan.FromSeconds(1));
-        string leader = world.Nodes.Single(static pair => pair.Value.Group().IsLeader).Key;
-        await story(world, leader, leader == "a" ? "b" : "a");
-        then?.Invoke(logs[leader]);
-    });
+            string leader = world.Nodes.Single(static pair => pair.Value.Group().IsLeader).Key;
+            await story(world, leader, leader == "a" ? "b" : "a");
+            then?.Invoke(logs[leader]);
+        });
 
     private static void Isolate(NodeWorld world, string leader, string other)
     {

@@ -14,185 +14,209 @@ public sealed class SnapshotSourceTests
     private static readonly string Large = new('x', 100_000);
 
     [Fact]
-    public void A_follower_that_has_the_same_snapshot_or_a_newer_one_sends_it_in_the_leaders_place() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, TestLog> logs = await StartAsync(world);
-        await world.Nodes["a"].Group().TakeSnapshotAsync();
-        await NodeWorld.WriteAsync(world.Leader, "newer");
-        await AppliedAsync(world, "b", 2);
-        await world.Nodes["b"].Group().TakeSnapshotAsync();
+    public void A_follower_that_has_the_same_snapshot_or_a_newer_one_sends_it_in_the_leaders_place() =>
+        NodeWorld.Play(async world =>
+        {
+            Dictionary<string, TestLog> logs = await StartAsync(world);
+            await world.Nodes["a"].Group().TakeSnapshotAsync();
+            await NodeWorld.WriteAsync(world.Leader, "newer");
+            await AppliedAsync(world, "b", 2);
+            await world.Nodes["b"].Group().TakeSnapshotAsync();
 
-        GraftNode late = await world.StartAsync("d", "a");
+            GraftNode late = await world.StartAsync("d", "a");
 
-        Assert.Equal((0, 1, 0), (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent), logs["c"].Count(SnapshotSent)));
-        await NodeWorld.WriteAsync(late, "last");
-        Assert.Equal("first,newer,last", await NodeWorld.ReadAsync(late));
-    });
+            Assert.Equal(
+                (0, 1, 0),
+                (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent), logs["c"].Count(SnapshotSent))
+            );
+            await NodeWorld.WriteAsync(late, "last");
+            Assert.Equal("first,newer,last", await NodeWorld.ReadAsync(late));
+        });
 
     [Fact]
-    public void A_follower_whose_snapshot_is_older_than_the_leaders_sends_nothing() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, TestLog> logs = await StartAsync(world);
-        await world.Nodes["b"].Group().TakeSnapshotAsync();
-        await NodeWorld.WriteAsync(world.Leader, "newer");
-        await world.Nodes["a"].Group().TakeSnapshotAsync();
+    public void A_follower_whose_snapshot_is_older_than_the_leaders_sends_nothing() =>
+        NodeWorld.Play(async world =>
+        {
+            Dictionary<string, TestLog> logs = await StartAsync(world);
+            await world.Nodes["b"].Group().TakeSnapshotAsync();
+            await NodeWorld.WriteAsync(world.Leader, "newer");
+            await world.Nodes["a"].Group().TakeSnapshotAsync();
 
-        GraftNode late = await world.StartAsync("d", "a");
+            GraftNode late = await world.StartAsync("d", "a");
 
-        Assert.Equal((1, 0, 0), (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent), logs["c"].Count(SnapshotSent)));
-        Assert.Equal("first,newer", await NodeWorld.ReadAsync(late));
-    });
+            Assert.Equal(
+                (1, 0, 0),
+                (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent), logs["c"].Count(SnapshotSent))
+            );
+            Assert.Equal("first,newer", await NodeWorld.ReadAsync(late));
+        });
 
     [Theory]
     [InlineData(false, false)] // the next source has the same snapshot
     [InlineData(true, false)] // no other follower has it, so the leader offers its own
     [InlineData(false, true)] // the source is alive but unreachable from the receiver
-    public void A_source_that_is_lost_midway_is_replaced(bool isOnlyOne, bool isCut) => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, TestLog> logs = await StartAsync(world);
-        for (int i = 0; i < 30; i++)
+    public void A_source_that_is_lost_midway_is_replaced(bool isOnlyOne, bool isCut) =>
+        NodeWorld.Play(async world =>
         {
-            await NodeWorld.WriteAsync(world.Leader, Large);
-        }
+            Dictionary<string, TestLog> logs = await StartAsync(world);
+            for (int i = 0; i < 30; i++)
+            {
+                await NodeWorld.WriteAsync(world.Leader, Large);
+            }
 
-        await world.Nodes["a"].Group().TakeSnapshotAsync();
-        await NodeWorld.WriteAsync(world.Leader, "newer");
-        await AppliedAsync(world, "b", 32);
-        await AppliedAsync(world, "c", 32);
-        await world.Nodes["b"].Group().TakeSnapshotAsync();
-        if (!isOnlyOne)
-        {
-            await world.Nodes["c"].Group().TakeSnapshotAsync();
-        }
+            await world.Nodes["a"].Group().TakeSnapshotAsync();
+            await NodeWorld.WriteAsync(world.Leader, "newer");
+            await AppliedAsync(world, "b", 32);
+            await AppliedAsync(world, "c", 32);
+            await world.Nodes["b"].Group().TakeSnapshotAsync();
+            if (!isOnlyOne)
+            {
+                await world.Nodes["c"].Group().TakeSnapshotAsync();
+            }
 
-        Task<GraftNode> joining = world.StartAsync("d", "a");
-        await world.World.UntilAsync(() => PartOf(world, "d") > 0, "some of it has come");
-        string source = logs["b"].Count(SnapshotSent) > 0 ? "b" : "c";
-        if (isCut)
-        {
-            world.Network.Cut(source, "d");
-        }
-        else
-        {
-            await world.StopAsync(source);
-        }
+            Task<GraftNode> joining = world.StartAsync("d", "a");
+            await world.World.UntilAsync(() => PartOf(world, "d") > 0, "some of it has come");
+            string source = logs["b"].Count(SnapshotSent) > 0 ? "b" : "c";
+            if (isCut)
+            {
+                world.Network.Cut(source, "d");
+            }
+            else
+            {
+                await world.StopAsync(source);
+            }
 
-        GraftNode late = await joining;
+            GraftNode late = await joining;
 
-        Assert.Equal(isOnlyOne ? 1 : 0, logs["a"].Count(SnapshotSent));
-        Assert.Equal(isOnlyOne ? 1 : 2, logs["b"].Count(SnapshotSent) + logs["c"].Count(SnapshotSent));
-        Assert.EndsWith("newer", await NodeWorld.ReadAsync(late), StringComparison.Ordinal);
-        Assert.Equal(world.Machines["a"].Applied, world.Machines["d"].Applied);
-    });
+            Assert.Equal(isOnlyOne ? 1 : 0, logs["a"].Count(SnapshotSent));
+            Assert.Equal(isOnlyOne ? 1 : 2, logs["b"].Count(SnapshotSent) + logs["c"].Count(SnapshotSent));
+            Assert.EndsWith("newer", await NodeWorld.ReadAsync(late), StringComparison.Ordinal);
+            Assert.Equal(world.Machines["a"].Applied, world.Machines["d"].Applied);
+        });
 
     [Fact]
-    public void An_unreachable_snapshot_source_is_skipped() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, TestLog> logs = await StartAsync(world);
-        await world.Nodes["a"].Group().TakeSnapshotAsync();
-        await world.Nodes["b"].Group().TakeSnapshotAsync();
-        world.Network.Cut("b", "d");
+    public void An_unreachable_snapshot_source_is_skipped() =>
+        NodeWorld.Play(async world =>
+        {
+            Dictionary<string, TestLog> logs = await StartAsync(world);
+            await world.Nodes["a"].Group().TakeSnapshotAsync();
+            await world.Nodes["b"].Group().TakeSnapshotAsync();
+            world.Network.Cut("b", "d");
 
-        GraftNode late = await world.StartAsync("d", "a");
+            GraftNode late = await world.StartAsync("d", "a");
 
-        Assert.Equal((1, 0), (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent)));
-        Assert.Equal("first", await NodeWorld.ReadAsync(late));
-    });
+            Assert.Equal((1, 0), (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent)));
+            Assert.Equal("first", await NodeWorld.ReadAsync(late));
+        });
 
     // The source keeps reporting that it has a snapshot.
     [Fact]
-    public void A_corrupt_source_falls_back_to_the_leader() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, TestLog> logs = await StartAsync(world);
-        for (int i = 0; i < 10; i++)
+    public void A_corrupt_source_falls_back_to_the_leader() =>
+        NodeWorld.Play(async world =>
         {
-            await NodeWorld.WriteAsync(world.Leader, Large);
-        }
+            Dictionary<string, TestLog> logs = await StartAsync(world);
+            for (int i = 0; i < 10; i++)
+            {
+                await NodeWorld.WriteAsync(world.Leader, Large);
+            }
 
-        await world.Nodes["a"].Group().TakeSnapshotAsync();
-        await NodeWorld.WriteAsync(world.Leader, "newer");
-        await AppliedAsync(world, "b", 12);
-        await world.Nodes["b"].Group().TakeSnapshotAsync();
-        string file = world.Disks["b"].ListFiles(Directory).Single();
-        using (Storage.IDiskFile snapshot = world.Disks["b"].Open($"{Directory}/{file}", Storage.DiskAccess.ReadWrite))
-        {
-            snapshot.Write("rot"u8, 600_000);
-        }
+            await world.Nodes["a"].Group().TakeSnapshotAsync();
+            await NodeWorld.WriteAsync(world.Leader, "newer");
+            await AppliedAsync(world, "b", 12);
+            await world.Nodes["b"].Group().TakeSnapshotAsync();
+            string file = world.Disks["b"].ListFiles(Directory).Single();
+            using (
+                Storage.IDiskFile snapshot = world.Disks["b"].Open($"{Directory}/{file}", Storage.DiskAccess.ReadWrite)
+            )
+            {
+                snapshot.Write("rot"u8, 600_000);
+            }
 
-        GraftNode late = await world.StartAsync("d", "a");
+            GraftNode late = await world.StartAsync("d", "a");
 
-        Assert.True(logs["a"].Count(SnapshotSent) > 0 && logs["b"].Count(SnapshotSent) > 0);
-        Assert.EndsWith("newer", await NodeWorld.ReadAsync(late), StringComparison.Ordinal);
-    });
+            Assert.True(logs["a"].Count(SnapshotSent) > 0 && logs["b"].Count(SnapshotSent) > 0);
+            Assert.EndsWith("newer", await NodeWorld.ReadAsync(late), StringComparison.Ordinal);
+        });
 
     [Fact]
-    public void The_leader_retains_its_log_during_a_peers_transfer() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, TestLog> logs = await StartAsync(world);
-        for (int i = 0; i < 30; i++)
+    public void The_leader_retains_its_log_during_a_peers_transfer() =>
+        NodeWorld.Play(async world =>
         {
-            await NodeWorld.WriteAsync(world.Leader, Large);
-        }
+            Dictionary<string, TestLog> logs = await StartAsync(world);
+            for (int i = 0; i < 30; i++)
+            {
+                await NodeWorld.WriteAsync(world.Leader, Large);
+            }
 
-        await world.Nodes["a"].Group().TakeSnapshotAsync();
-        await AppliedAsync(world, "b", 31);
-        await world.Nodes["b"].Group().TakeSnapshotAsync();
-        Task<GraftNode> joining = world.StartAsync("d", "a");
-        await world.World.UntilAsync(() => PartOf(world, "d") > 0, "some of it has come");
+            await world.Nodes["a"].Group().TakeSnapshotAsync();
+            await AppliedAsync(world, "b", 31);
+            await world.Nodes["b"].Group().TakeSnapshotAsync();
+            Task<GraftNode> joining = world.StartAsync("d", "a");
+            await world.World.UntilAsync(() => PartOf(world, "d") > 0, "some of it has come");
 
-        await NodeWorld.WriteAsync(world.Leader, "newer");
-        await world.Nodes["a"].Group().TakeSnapshotAsync();
-        GraftNode late = await joining;
+            await NodeWorld.WriteAsync(world.Leader, "newer");
+            await world.Nodes["a"].Group().TakeSnapshotAsync();
+            GraftNode late = await joining;
 
-        Assert.Equal((0, 1, 0), (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent), logs["c"].Count(SnapshotSent)));
-        Assert.EndsWith("newer", await NodeWorld.ReadAsync(late), StringComparison.Ordinal);
-    });
+            Assert.Equal(
+                (0, 1, 0),
+                (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent), logs["c"].Count(SnapshotSent))
+            );
+            Assert.EndsWith("newer", await NodeWorld.ReadAsync(late), StringComparison.Ordinal);
+        });
 
     // A lagging log and a diverged state each need a snapshot, and a group receives only one at a time.
     [Fact]
-    public void A_node_under_repair_still_gets_the_leaders_snapshot() => NodeWorld.Play(async world =>
-    {
-        world.TrailingEntries = 0;
-        world.Around = static (_, machine) => new DigestMachine(machine);
-        world.Configure = static (_, options) => options.CompareInterval = TimeSpan.FromSeconds(30);
-        await world.StartThreeAsync();
-        Assert.Same(world.Nodes["a"], world.Leader);
-        for (int i = 0; i < 30; i++)
+    public void A_node_under_repair_still_gets_the_leaders_snapshot() =>
+        NodeWorld.Play(async world =>
         {
-            await NodeWorld.WriteAsync(world.Leader, Large);
-        }
+            world.TrailingEntries = 0;
+            world.Around = static (_, machine) => new DigestMachine(machine);
+            world.Configure = static (_, options) => options.CompareInterval = TimeSpan.FromSeconds(30);
+            await world.StartThreeAsync();
+            Assert.Same(world.Nodes["a"], world.Leader);
+            for (int i = 0; i < 30; i++)
+            {
+                await NodeWorld.WriteAsync(world.Leader, Large);
+            }
 
-        await AppliedAsync(world, "b", 30);
-        world.Machines["b"].Applied[0] = "bent";
-        await NodeWorld.WriteAsync(world.Leader, "one");
-        await world.World.UntilAsync(() => world.Nodes["b"].Group().Halted is not null, "its state is found to be wrong");
+            await AppliedAsync(world, "b", 30);
+            world.Machines["b"].Applied[0] = "bent";
+            await NodeWorld.WriteAsync(world.Leader, "one");
+            await world.World.UntilAsync(
+                () => world.Nodes["b"].Group().Halted is not null,
+                "its state is found to be wrong"
+            );
 
-        // Only "c" has a correct snapshot within reach of the log of "b". The leader's log then starts after the end of
-        // that of "b".
-        await NodeWorld.WriteAsync(world.Leader, "two");
-        await world.World.DelayAsync(TimeSpan.FromMilliseconds(50));
-        await world.Nodes["c"].Group().TakeSnapshotAsync();
-        world.Network.Cut("b", "a");
-        world.Network.Cut("b", "c");
-        await NodeWorld.WriteAsync(world.Leader, "three");
-        await world.Leader.Group().TakeSnapshotAsync();
+            // Only "c" has a correct snapshot within reach of the log of "b". The leader's log then starts after the end of
+            // that of "b".
+            await NodeWorld.WriteAsync(world.Leader, "two");
+            await world.World.DelayAsync(TimeSpan.FromMilliseconds(50));
+            await world.Nodes["c"].Group().TakeSnapshotAsync();
+            world.Network.Cut("b", "a");
+            world.Network.Cut("b", "c");
+            await NodeWorld.WriteAsync(world.Leader, "three");
+            await world.Leader.Group().TakeSnapshotAsync();
 
-        // Reset the connection to drop what the leader sent in the meantime.
-        world.Network.Reset("b", "a");
-        world.Network.Heal("b", "a");
-        await world.World.UntilAsync(() => PartOf(world, "b") > 0, "some of the leader's snapshot has come");
+            // Reset the connection to drop what the leader sent in the meantime.
+            world.Network.Reset("b", "a");
+            world.Network.Heal("b", "a");
+            await world.World.UntilAsync(() => PartOf(world, "b") > 0, "some of the leader's snapshot has come");
 
-        // While that transfer is stuck, the other snapshot becomes available.
-        world.Network.Cut("b", "a");
-        world.Network.Heal("b", "c");
-        await world.World.DelayAsync(TimeSpan.FromSeconds(10));
-        world.Network.Heal("b", "a");
+            // While that transfer is stuck, the other snapshot becomes available.
+            world.Network.Cut("b", "a");
+            world.Network.Heal("b", "c");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            world.Network.Heal("b", "a");
 
-        await world.World.UntilAsync(() => world.Machines["b"].Applied.Count == 33 && world.Nodes["b"].Group().Halted is null, "it has the whole state");
-        await NodeWorld.WriteAsync(world.Nodes["b"], "four");
-        await AppliedAsync(world, "b", 34);
-        Assert.Equal(world.Machines["a"].Applied, world.Machines["b"].Applied);
-    });
+            await world.World.UntilAsync(
+                () => world.Machines["b"].Applied.Count == 33 && world.Nodes["b"].Group().Halted is null,
+                "it has the whole state"
+            );
+            await NodeWorld.WriteAsync(world.Nodes["b"], "four");
+            await AppliedAsync(world, "b", 34);
+            Assert.Equal(world.Machines["a"].Applied, world.Machines["b"].Applied);
+        });
 
     // Starts three nodes led by "a", with one command applied and no trailing entries kept after a snapshot.
     private static async Task<Dictionary<string, TestLog>> StartAsync(NodeWorld world)
@@ -212,7 +236,11 @@ public sealed class SnapshotSourceTests
 
     private static long PartOf(NodeWorld world, string name)
     {
-        if (!world.Disks.TryGetValue(name, out Storage.MemoryDisk? disk) || disk.ListFiles(Directory).FirstOrDefault(static file => file.EndsWith(".part", StringComparison.Ordinal)) is not { } part)
+        if (
+            !world.Disks.TryGetValue(name, out Storage.MemoryDisk? disk)
+            || disk.ListFiles(Directory).FirstOrDefault(static file => file.EndsWith(".part", StringComparison.Ordinal))
+                is not { } part
+        )
         {
             return 0;
         }

@@ -8,22 +8,34 @@ public sealed class SuspendedClockTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Leases_need_a_suspend_aware_clock(bool isHalting) => NodeWorld.Play(async world =>
-    {
-        world.Clock = time => isHalting ? new HaltingClock(time) : time;
-        await world.StartThreeAsync();
-        await NodeWorld.WriteAsync(world.Leader, "x");
-
-        foreach (GraftNode node in world.Nodes.Values)
+    public void Leases_need_a_suspend_aware_clock(bool isHalting) =>
+        NodeWorld.Play(async world =>
         {
-            // The first read contacts a quorum with either clock, so the second could use its lease.
-            await LevelAsync(node, ReadConsistency.Linearizable);
-            Assert.Equal(isHalting ? ReadConsistencyKind.Linearizable : ReadConsistencyKind.Lease, await LevelAsync(node, ReadConsistency.Lease));
-            Assert.Equal(isHalting ? ReadConsistencyKind.Linearizable : ReadConsistencyKind.Bounded, await LevelAsync(node, Bounded));
-        }
+            world.Clock = time => isHalting ? new HaltingClock(time) : time;
+            await world.StartThreeAsync();
+            await NodeWorld.WriteAsync(world.Leader, "x");
 
-        Assert.Equal(isHalting, world.Leader.Notes.Any(static note => note.Contains("stands still while the machine sleeps", StringComparison.Ordinal)));
-    });
+            foreach (GraftNode node in world.Nodes.Values)
+            {
+                // The first read contacts a quorum with either clock, so the second could use its lease.
+                await LevelAsync(node, ReadConsistency.Linearizable);
+                Assert.Equal(
+                    isHalting ? ReadConsistencyKind.Linearizable : ReadConsistencyKind.Lease,
+                    await LevelAsync(node, ReadConsistency.Lease)
+                );
+                Assert.Equal(
+                    isHalting ? ReadConsistencyKind.Linearizable : ReadConsistencyKind.Bounded,
+                    await LevelAsync(node, Bounded)
+                );
+            }
+
+            Assert.Equal(
+                isHalting,
+                world.Leader.Notes.Any(static note =>
+                    note.Contains("stands still while the machine sleeps", StringComparison.Ordinal)
+                )
+            );
+        });
 
     [Fact]
     public void This_systems_clock_is_known_to_count_sleep_where_it_can()

@@ -42,8 +42,12 @@ internal sealed class TestCluster
     /// <summary>Intercepts each message. Returning true drops it.</summary>
     internal Func<Message, bool>? Catches { get; set; }
 
-    internal TestNode Leader => Nodes.Single(node => node.IsRunning && node.Actor.View.Role == Role.Leader
-        && Nodes.All(other => !other.IsRunning || other.Actor.View.Term <= node.Actor.View.Term));
+    internal TestNode Leader =>
+        Nodes.Single(node =>
+            node.IsRunning
+            && node.Actor.View.Role == Role.Leader
+            && Nodes.All(other => !other.IsRunning || other.Actor.View.Term <= node.Actor.View.Term)
+        );
 
     internal static ReadOnlyMemory<byte> Encode(string text) => Encoding.UTF8.GetBytes(text);
 
@@ -52,7 +56,12 @@ internal sealed class TestCluster
     /// <summary>Runs a scenario to completion.</summary>
     internal static void Play(int nodes, Func<TestCluster, Task> story, ulong seed = 1, GroupSettings? settings = null)
     {
-        WorldContext.Run(seed, world => story(new TestCluster(world, seed, nodes, settings)), TimeSpan.FromMinutes(30), clockMoves: true);
+        WorldContext.Run(
+            seed,
+            world => story(new TestCluster(world, seed, nodes, settings)),
+            TimeSpan.FromMinutes(30),
+            clockMoves: true
+        );
     }
 
     internal ulong NextSeed() => _random.NextUInt64();
@@ -75,28 +84,37 @@ internal sealed class TestCluster
         {
             try
             {
-                await Leader.Actor.ChangeMembersAsync(new MembersRequest(MembershipChange.None.Add(node)) { Force = true });
+                await Leader.Actor.ChangeMembersAsync(
+                    new MembersRequest(MembershipChange.None.Add(node)) { Force = true }
+                );
                 break;
             }
-            catch (MembershipRefusedException early) when (early.Refusal is MembershipRefusal.NoOwnTermCommit or MembershipRefusal.ChangeInProgress)
+            catch (MembershipRefusedException early)
+                when (early.Refusal is MembershipRefusal.NoOwnTermCommit or MembershipRefusal.ChangeInProgress)
             {
                 await DelayAsync(10);
             }
         }
 
-        await UntilAsync(() => Leader.Actor.View.Membership is { IsJoint: false } members && members.Find(node) is { Role: MemberRole.Voter });
+        await UntilAsync(() =>
+            Leader.Actor.View.Membership is { IsJoint: false } members
+            && members.Find(node) is { Role: MemberRole.Voter }
+        );
     }
 
     internal Task DelayAsync(int milliseconds) => World.DelayAsync(TimeSpan.FromMilliseconds(milliseconds));
 
-    internal Task UntilAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "") => World.UntilAsync(condition, what);
+    internal Task UntilAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "") =>
+        World.UntilAsync(condition, what);
 
     /// <summary>Schedules an action after a delay.</summary>
     internal void Later(int milliseconds, Action action) => _ = LaterAsync(milliseconds, action);
 
     internal async Task UntilLeaderAsync() =>
-        await UntilAsync(() => Nodes.Count(node => node.IsRunning && node.Actor.View.Role == Role.Leader) == 1
-            && Nodes.Where(node => node.IsRunning).All(node => node.Actor.View.Leader == Leader.Id));
+        await UntilAsync(() =>
+            Nodes.Count(node => node.IsRunning && node.Actor.View.Role == Role.Leader) == 1
+            && Nodes.Where(node => node.IsRunning).All(node => node.Actor.View.Leader == Leader.Id)
+        );
 
     internal void Isolate(TestNode node, bool isCut = true)
     {
@@ -120,7 +138,8 @@ internal sealed class TestCluster
             way,
             Nodes.Find(node => node.Id == way.To) is { IsRunning: true } deaf
                 ? deaf.Runtime.Clock.Now
-                : Instant.DistantPast);
+                : Instant.DistantPast
+        );
 
     internal void Cut(NodeId one, NodeId other, bool isCut)
     {
@@ -140,7 +159,8 @@ internal sealed class TestCluster
     /// <summary>Returns when a node last heard from a peer whose link to it is now cut.</summary>
     internal Instant CutAt(NodeId from, NodeId by) => _cuts.GetValueOrDefault((from, by), Instant.DistantPast);
 
-    internal bool IsReached(NodeId from, NodeId by) => Nodes.Find(node => node.Id == from) is { IsRunning: true } && !_cuts.ContainsKey((from, by));
+    internal bool IsReached(NodeId from, NodeId by) =>
+        Nodes.Find(node => node.Id == from) is { IsRunning: true } && !_cuts.ContainsKey((from, by));
 
     internal void Deliver(GroupId group, in Message message, ReadOnlySpan<StoredEntry> entries)
     {

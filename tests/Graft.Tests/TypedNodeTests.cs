@@ -11,73 +11,112 @@ namespace Graft.Tests;
 public sealed class TypedNodeTests
 {
     [Fact]
-    public void An_old_node_halts_on_a_new_command_until_upgraded() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, Bank> banks = [];
-        HashSet<string> updated = new(StringComparer.Ordinal) { "a", "b" };
-        world.Around = (name, _) => updated.Contains(name) ? Machine<NewOrder>(banks[name] = new Bank()) : Machine<OldOrder>(banks[name] = new Bank());
-        await world.StartThreeAsync();
-        await LeadsAsync(world, "a");
-        await ProposeAsync<NewOrder>(world.Nodes["a"], new NewDeposit(5));
-
-        await ProposeAsync<NewOrder>(world.Nodes["a"], new Withdrawal(2));
-        await ProposeAsync<NewOrder>(world.Nodes["a"], new NewDeposit(10));
-
-        await world.World.UntilAsync(() => world.Nodes["c"].Group().Halted is not null, "the old program has stopped");
-        await world.World.UntilAsync(() => (banks["a"].Total, banks["b"].Total) == (13, 13), "the new programs have carried out all of it");
-        Assert.Equal(5, banks["c"].Total);
-        Assert.Contains("update the program of this node", world.Nodes["c"].Group().Halted!.Message, StringComparison.Ordinal);
-        await world.StopAsync("c");
-        updated.Add("c");
-        await world.StartAsync("c");
-        await world.World.UntilAsync(() => banks["c"].Total == 13, "the new program goes on from there");
-        Assert.Null(world.Nodes["c"].Group().Halted);
-    });
-
-    [Fact]
-    public void A_leader_whose_program_does_not_know_a_command_refuses_it_before_it_is_proposed() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, Bank> banks = [];
-        world.Around = (name, _) => name == "b" ? Machine<NewOrder>(banks[name] = new Bank()) : Machine<OldOrder>(banks[name] = new Bank());
-        await world.StartThreeAsync();
-        await LeadsAsync(world, "a");
-
-        RejectedException refused = await Assert.ThrowsAsync<RejectedException>(() => ProposeAsync<NewOrder>(world.Nodes["b"], new Withdrawal(2)));
-        await ProposeAsync<NewOrder>(world.Nodes["b"], new NewDeposit(5));
-
-        Assert.Equal(RejectReason.Malformed, refused.Reason);
-        Assert.Contains("update the node that leads", refused.Message, StringComparison.Ordinal);
-        await world.World.UntilAsync(() => banks.Values.All(static bank => bank.Total == 5), "all have the same");
-    });
-
-    [Fact]
-    public void All_nodes_resume_after_skipping_a_command_that_threw() => NodeWorld.Play(async world =>
-    {
-        Dictionary<string, Bank> banks = [];
-        world.Around = (name, _) => Machine<OldOrder>(banks[name] = new Bank());
-        await world.StartThreeAsync();
-        await ProposeAsync<OldOrder>(world.Nodes["a"], new Deposit(5));
-
-        // The command is partly applied when the state machine throws.
-        await Assert.ThrowsAsync<UnknownOutcomeException>(() => ProposeAsync<OldOrder>(world.Leader, new Deposit(Bank.Cursed)));
-        await world.World.UntilAsync(() => world.Nodes.Values.All(static node => node.Group().Halted is not null), "all have stopped");
-        LogIndex entry = world.Nodes["a"].Group().Halted!.Index;
-        Assert.All(world.Nodes.Values, node => Assert.Contains($"'graft log skip {entry}'", node.Group().Halted!.Message, StringComparison.Ordinal));
-        Assert.Contains($"graft log skip {entry}", (await world.Nodes["b"].Group().StatusAsync()).Explain(), StringComparison.Ordinal);
-
-        await world.Nodes["b"].Group().SkipAsync(entry, default, CancellationToken.None);
-
-        await world.World.UntilAsync(() => world.Nodes.Values.All(static node => node.Group().Halted is null), "all go on");
-        await ProposeAsync<OldOrder>(world.Nodes["c"], new Deposit(1));
-        await world.World.UntilAsync(() => banks.Values.All(static bank => bank.Total == 6), "all have the same, and nothing of the half");
-        foreach (string name in (string[])["a", "b", "c"])
+    public void An_old_node_halts_on_a_new_command_until_upgraded() =>
+        NodeWorld.Play(async world =>
         {
-            await world.StopAsync(name);
-            await world.StartAsync(name);
-        }
+            Dictionary<string, Bank> banks = [];
+            HashSet<string> updated = new(StringComparer.Ordinal) { "a", "b" };
+            world.Around = (name, _) =>
+                updated.Contains(name)
+                    ? Machine<NewOrder>(banks[name] = new Bank())
+                    : Machine<OldOrder>(banks[name] = new Bank());
+            await world.StartThreeAsync();
+            await LeadsAsync(world, "a");
+            await ProposeAsync<NewOrder>(world.Nodes["a"], new NewDeposit(5));
 
-        await world.World.UntilAsync(() => banks.Values.All(static bank => bank.Total == 6), "so they have after a start");
-    });
+            await ProposeAsync<NewOrder>(world.Nodes["a"], new Withdrawal(2));
+            await ProposeAsync<NewOrder>(world.Nodes["a"], new NewDeposit(10));
+
+            await world.World.UntilAsync(
+                () => world.Nodes["c"].Group().Halted is not null,
+                "the old program has stopped"
+            );
+            await world.World.UntilAsync(
+                () => (banks["a"].Total, banks["b"].Total) == (13, 13),
+                "the new programs have carried out all of it"
+            );
+            Assert.Equal(5, banks["c"].Total);
+            Assert.Contains(
+                "update the program of this node",
+                world.Nodes["c"].Group().Halted!.Message,
+                StringComparison.Ordinal
+            );
+            await world.StopAsync("c");
+            updated.Add("c");
+            await world.StartAsync("c");
+            await world.World.UntilAsync(() => banks["c"].Total == 13, "the new program goes on from there");
+            Assert.Null(world.Nodes["c"].Group().Halted);
+        });
+
+    [Fact]
+    public void A_leader_whose_program_does_not_know_a_command_refuses_it_before_it_is_proposed() =>
+        NodeWorld.Play(async world =>
+        {
+            Dictionary<string, Bank> banks = [];
+            world.Around = (name, _) =>
+                name == "b" ? Machine<NewOrder>(banks[name] = new Bank()) : Machine<OldOrder>(banks[name] = new Bank());
+            await world.StartThreeAsync();
+            await LeadsAsync(world, "a");
+
+            RejectedException refused = await Assert.ThrowsAsync<RejectedException>(() =>
+                ProposeAsync<NewOrder>(world.Nodes["b"], new Withdrawal(2))
+            );
+            await ProposeAsync<NewOrder>(world.Nodes["b"], new NewDeposit(5));
+
+            Assert.Equal(RejectReason.Malformed, refused.Reason);
+            Assert.Contains("update the node that leads", refused.Message, StringComparison.Ordinal);
+            await world.World.UntilAsync(() => banks.Values.All(static bank => bank.Total == 5), "all have the same");
+        });
+
+    [Fact]
+    public void All_nodes_resume_after_skipping_a_command_that_threw() =>
+        NodeWorld.Play(async world =>
+        {
+            Dictionary<string, Bank> banks = [];
+            world.Around = (name, _) => Machine<OldOrder>(banks[name] = new Bank());
+            await world.StartThreeAsync();
+            await ProposeAsync<OldOrder>(world.Nodes["a"], new Deposit(5));
+
+            // The command is partly applied when the state machine throws.
+            await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
+                ProposeAsync<OldOrder>(world.Leader, new Deposit(Bank.Cursed))
+            );
+            await world.World.UntilAsync(
+                () => world.Nodes.Values.All(static node => node.Group().Halted is not null),
+                "all have stopped"
+            );
+            LogIndex entry = world.Nodes["a"].Group().Halted!.Index;
+            Assert.All(world.Nodes.Values, node =>
+                Assert.Contains($"'graft log skip {entry}'", node.Group().Halted!.Message, StringComparison.Ordinal)
+            );
+            Assert.Contains(
+                $"graft log skip {entry}",
+                (await world.Nodes["b"].Group().StatusAsync()).Explain(),
+                StringComparison.Ordinal
+            );
+
+            await world.Nodes["b"].Group().SkipAsync(entry, default, CancellationToken.None);
+
+            await world.World.UntilAsync(
+                () => world.Nodes.Values.All(static node => node.Group().Halted is null),
+                "all go on"
+            );
+            await ProposeAsync<OldOrder>(world.Nodes["c"], new Deposit(1));
+            await world.World.UntilAsync(
+                () => banks.Values.All(static bank => bank.Total == 6),
+                "all have the same, and nothing of the half"
+            );
+            foreach (string name in (string[])["a", "b", "c"])
+            {
+                await world.StopAsync(name);
+                await world.StartAsync(name);
+            }
+
+            await world.World.UntilAsync(
+                () => banks.Values.All(static bank => bank.Total == 6),
+                "so they have after a start"
+            );
+        });
 
     private static TypedStateMachine<TOrder, long> Machine<TOrder>(Bank bank)
         where TOrder : IOrder => new(new BankOf<TOrder>(bank), Json<TOrder>(), Json<long>());
@@ -85,11 +124,15 @@ public sealed class TypedNodeTests
     private static JsonTypeInfo<T> Json<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
 
     private static async Task ProposeAsync<TOrder>(GraftNode node, TOrder order) =>
-        await node.Group().WriteCheckedAsync(new CommandCodec<TOrder>(Json<TOrder>()).Write(order), CancellationToken.None);
+        await node.Group()
+            .WriteCheckedAsync(new CommandCodec<TOrder>(Json<TOrder>()).Write(order), CancellationToken.None);
 
     private static async Task LeadsAsync(NodeWorld world, string name)
     {
-        await world.World.UntilAsync(() => world.Nodes.Values.Any(static node => node.Group().IsLeader), "somebody leads");
+        await world.World.UntilAsync(
+            () => world.Nodes.Values.Any(static node => node.Group().IsLeader),
+            "somebody leads"
+        );
         if (!world.Nodes[name].Group().IsLeader)
         {
             await world.Leader.Group().TransferLeadershipAsync(world.Nodes[name].Id, default, CancellationToken.None);
@@ -145,7 +188,9 @@ public sealed class TypedNodeTests
         public long Apply(TOrder command, AppliedAt at)
         {
             bank.Total += command.Change;
-            return command.Change == Bank.Cursed ? throw new InvalidOperationException("Nobody has that much.") : bank.Total;
+            return command.Change == Bank.Cursed
+                ? throw new InvalidOperationException("Nobody has that much.")
+                : bank.Total;
         }
 
         public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, bank.Total);

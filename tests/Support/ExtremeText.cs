@@ -13,19 +13,39 @@ internal sealed class ExtremeText(int seed)
 {
     private static readonly string[] Numbers =
     [
-        "0", "-1", "1", "32766", "2147483647", "2147483648", "-2147483648", "4294967295", "4294967296",
-        "9223372036854775807", "-9223372036854775808", "18446744073709551616", "1e308", "1e999", "-0.0",
-        "1.000000000e2147483647", "0.000000001e-2147483648", new('9', 400),
+        "0",
+        "-1",
+        "1",
+        "32766",
+        "2147483647",
+        "2147483648",
+        "-2147483648",
+        "4294967295",
+        "4294967296",
+        "9223372036854775807",
+        "-9223372036854775808",
+        "18446744073709551616",
+        "1e308",
+        "1e999",
+        "-0.0",
+        "1.000000000e2147483647",
+        "0.000000001e-2147483648",
+        new('9', 400),
     ];
 
     private static readonly int[] Limits = [1, 1, 2, 2, 3, 5, 31, 63, 65, 499, 999, 1001, 2001];
 
     internal Random Random { get; } = new(seed);
 
-    internal static IEnumerable<int> Seeds(int count) => Enumerable.Range(
-        1,
-        count * int.Parse(
-            Environment.GetEnvironmentVariable("GRAFT_PARSER_SEEDS") ?? "1", CultureInfo.InvariantCulture));
+    internal static IEnumerable<int> Seeds(int count) =>
+        Enumerable.Range(
+            1,
+            count
+                * int.Parse(
+                    Environment.GetEnvironmentVariable("GRAFT_PARSER_SEEDS") ?? "1",
+                    CultureInfo.InvariantCulture
+                )
+        );
 
     /// <summary>Nests <c>inner</c> inside <c>count</c> repetitions of a fragment.</summary>
     internal static string Nest(string fragment, int count, string inner = "")
@@ -34,9 +54,11 @@ internal sealed class ExtremeText(int seed)
         var text = new StringBuilder();
         for (int i = 0; i < count; i++)
         {
-            text.Append(sides[0]
-                .Replace("№", i.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal)
-                .Replace("↑", (i + 1).ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal));
+            text.Append(
+                sides[0]
+                    .Replace("№", i.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal)
+                    .Replace("↑", (i + 1).ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal)
+            );
         }
 
         text.Append(inner);

@@ -9,16 +9,24 @@ namespace Graft.Testing;
 internal sealed partial class PlantedBugs(Type list, string project)
 {
     internal string[] Listed { get; } =
-        [.. list.GetFields(BindingFlags.NonPublic | BindingFlags.Static)
+    [
+        .. list.GetFields(BindingFlags.NonPublic | BindingFlags.Static)
             .Where(constant => constant.FieldType == typeof(bool))
-            .Select(constant => constant.Name)];
+            .Select(constant => constant.Name),
+    ];
 
     /// <summary>Every member of <c>Planted</c> that the sources reference, whether or not it is a bug.</summary>
     internal HashSet<string> Used { get; } =
-        [.. from file in Directory.EnumerateFiles(Path.Combine(SourceTree.Root, "src", project), "*.cs", SearchOption.AllDirectories)
-            where Path.GetFileName(file) != "Planted.cs"
-            from Match use in Use().Matches(File.ReadAllText(file))
-            select use.Groups["name"].Value];
+    [
+        .. from file in Directory.EnumerateFiles(
+            Path.Combine(SourceTree.Root, "src", project),
+            "*.cs",
+            SearchOption.AllDirectories
+        )
+        where Path.GetFileName(file) != "Planted.cs"
+        from Match use in Use().Matches(File.ReadAllText(file))
+        select use.Groups["name"].Value,
+    ];
 
     [GeneratedRegex(@"\bPlanted\.(?<name>[A-Za-z]+)", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex Use();

@@ -46,8 +46,16 @@ internal sealed class ReleasedSources
     internal async Task<string> BuildAsync(string project, CancellationToken cancellation)
     {
         await RunAsync(
-            "dotnet", _root, cancellation, "build", project, "--configuration", "Release", "-nodeReuse:false",
-            "-p:RunAnalyzers=false");
+            "dotnet",
+            _root,
+            cancellation,
+            "build",
+            project,
+            "--configuration",
+            "Release",
+            "-nodeReuse:false",
+            "-p:RunAnalyzers=false"
+        );
         return ProgramOf(Path.GetFileName(project));
     }
 
@@ -56,7 +64,11 @@ internal sealed class ReleasedSources
     /// The exit code was not zero. The message contains the program's output.
     /// </exception>
     internal static async Task RunAsync(
-        string program, string directory, CancellationToken cancellation, params string[] arguments)
+        string program,
+        string directory,
+        CancellationToken cancellation,
+        params string[] arguments
+    )
     {
         var start = new ProcessStartInfo(program, arguments)
         {
@@ -72,7 +84,8 @@ internal sealed class ReleasedSources
         if (process.ExitCode != 0)
         {
             throw new InvalidOperationException(
-                $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}:\n{await said}{error}");
+                $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}:\n{await said}{error}"
+            );
         }
     }
 

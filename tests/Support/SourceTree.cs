@@ -13,8 +13,11 @@ internal static class SourceTree
 
     // A build with a planted bug may be outside the source tree, so fall back to this file's compile-time path.
     private static string FindRoot([CallerFilePath] string thisFile = "") =>
-        RootAbove(AppContext.BaseDirectory) ?? RootAbove(Path.GetDirectoryName(thisFile))
-        ?? throw new InvalidOperationException($"Graft.slnx is above neither {AppContext.BaseDirectory} nor {thisFile}.");
+        RootAbove(AppContext.BaseDirectory)
+        ?? RootAbove(Path.GetDirectoryName(thisFile))
+        ?? throw new InvalidOperationException(
+            $"Graft.slnx is above neither {AppContext.BaseDirectory} nor {thisFile}."
+        );
 
     private static string? RootAbove(string? at)
     {

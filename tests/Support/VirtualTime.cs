@@ -43,7 +43,10 @@ internal sealed class VirtualTime : TimeProvider
         var due = new List<Action>();
         lock (_gate)
         {
-            while (_timers.TryPeek(out VirtualTimer? timer, out (long At, ulong Number) key) && (due.Count == 0 || key.At == _now))
+            while (
+                _timers.TryPeek(out VirtualTimer? timer, out (long At, ulong Number) key)
+                && (due.Count == 0 || key.At == _now)
+            )
             {
                 _timers.Dequeue();
                 if (timer.IsSetAs(key.Number))

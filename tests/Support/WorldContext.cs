@@ -42,7 +42,12 @@ internal sealed class WorldContext : SynchronizationContext
     /// <param name="limit">The virtual time after which the scenario counts as stuck. Defaults to ten minutes.</param>
     /// <param name="clockMoves">Whether consecutive timestamp reads differ, as on a real machine.</param>
     /// <returns>The digest of the run.</returns>
-    internal static ulong Run(ulong seed, Func<WorldContext, Task> story, TimeSpan? limit = null, bool clockMoves = false)
+    internal static ulong Run(
+        ulong seed,
+        Func<WorldContext, Task> story,
+        TimeSpan? limit = null,
+        bool clockMoves = false
+    )
     {
         var world = new WorldContext(seed, clockMoves);
         SynchronizationContext? before = Current;
@@ -75,7 +80,8 @@ internal sealed class WorldContext : SynchronizationContext
         }
     }
 
-    public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException("Nothing may wait for the loop.");
+    public override void Send(SendOrPostCallback d, object? state) =>
+        throw new NotSupportedException("Nothing may wait for the loop.");
 
     public override SynchronizationContext CreateCopy() => this;
 
@@ -100,7 +106,10 @@ internal sealed class WorldContext : SynchronizationContext
             if (_ready.Count > 0)
             {
                 RunOne();
-                Assert.True(++busy < BusyMax, $"Somebody is busy without end: {BusyMax} steps, and nobody has waited for the clock.");
+                Assert.True(
+                    ++busy < BusyMax,
+                    $"Somebody is busy without end: {BusyMax} steps, and nobody has waited for the clock."
+                );
             }
             else
             {

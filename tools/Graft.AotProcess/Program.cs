@@ -11,7 +11,10 @@ using Microsoft.Extensions.Logging;
 HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
 builder.Logging.AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Trace);
 builder.Services.AddGraft<Counter, Add, long>(
-    builder.Configuration.GetSection("Graft"), CounterJson.Default.Add, CounterJson.Default.Int64);
+    builder.Configuration.GetSection("Graft"),
+    CounterJson.Default.Add,
+    CounterJson.Default.Int64
+);
 builder.Services.AddDataProtection().SetApplicationName("aot").PersistKeysToGraft();
 
 using IHost host = builder.Build();
@@ -25,15 +28,17 @@ while (await Console.In.ReadLineAsync() is { } line)
 {
     try
     {
-        Console.WriteLine(line.Split(' ') switch
-        {
-            ["increment"] => $"{await counter.ProposeAsync(new Add(1))}",
-            ["field"] => $"{await counter.ProposeAsync(new Add(1, new Lossy { Field = 1 }))}",
-            ["read-only"] => $"{await counter.ProposeAsync(new Add(1, new Lossy { ReadOnly = { 1 } }))}",
-            ["protect", string text] => protector.Protect(text),
-            ["unprotect", string text] => protector.Unprotect(text),
-            _ => "unknown request",
-        });
+        Console.WriteLine(
+            line.Split(' ') switch
+            {
+                ["increment"] => $"{await counter.ProposeAsync(new Add(1))}",
+                ["field"] => $"{await counter.ProposeAsync(new Add(1, new Lossy { Field = 1 }))}",
+                ["read-only"] => $"{await counter.ProposeAsync(new Add(1, new Lossy { ReadOnly = { 1 } }))}",
+                ["protect", string text] => protector.Protect(text),
+                ["unprotect", string text] => protector.Unprotect(text),
+                _ => "unknown request",
+            }
+        );
     }
     catch (Exception rejected) when (rejected is GraftException or System.Text.Json.JsonException or ArgumentException)
     {

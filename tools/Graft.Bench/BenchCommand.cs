@@ -12,7 +12,11 @@ internal static class BenchCommand
     internal const int Failure = 1;
     internal const int BadArguments = 2;
 
-    internal static readonly JsonSerializerOptions Json = new() { WriteIndented = true, PropertyNamingPolicy = JsonNamingPolicy.CamelCase };
+    internal static readonly JsonSerializerOptions Json = new()
+    {
+        WriteIndented = true,
+        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
+    };
 
     internal static int Run(string[] args)
     {
@@ -89,7 +93,8 @@ internal static class BenchCommand
             Console.Out.WriteLine(arguments.IsJson ? JsonSerializer.Serialize(report, Json) : LogReportText.Of(report));
             return Success;
         }
-        catch (Exception exception) when (exception is BenchmarkFailedException or StorageFailedException or DiskException)
+        catch (Exception exception)
+            when (exception is BenchmarkFailedException or StorageFailedException or DiskException)
         {
             Console.Error.WriteLine(exception.Message);
             return Failure;
@@ -121,7 +126,9 @@ internal static class BenchCommand
             Console.Error.WriteLine(failure);
         }
 
-        Console.Out.WriteLine(failures.Count == 0 ? "The benchmarks run and allocate nothing." : $"{failures.Count} checks failed.");
+        Console.Out.WriteLine(
+            failures.Count == 0 ? "The benchmarks run and allocate nothing." : $"{failures.Count} checks failed."
+        );
         return failures.Count == 0 ? Success : Failure;
     }
 

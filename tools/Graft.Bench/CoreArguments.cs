@@ -6,8 +6,7 @@ namespace Graft.Bench;
 /// <summary>The arguments of <c>./bench core</c>.</summary>
 internal sealed record CoreArguments
 {
-    internal const string Usage =
-        """
+    internal const string Usage = """
         usage: ./bench core [options]
 
         Measures the consensus core alone: no network, no disk, one thread. docs/internals/benchmarks.md says what each
@@ -43,7 +42,11 @@ internal sealed record CoreArguments
     /// </summary>
     internal bool IsSmoke { get; private init; }
 
-    internal static bool TryParse(ReadOnlySpan<string> args, out CoreArguments arguments, [NotNullWhen(false)] out string? error)
+    internal static bool TryParse(
+        ReadOnlySpan<string> args,
+        out CoreArguments arguments,
+        [NotNullWhen(false)] out string? error
+    )
     {
         arguments = new CoreArguments();
         error = null;
@@ -75,9 +78,14 @@ internal sealed record CoreArguments
         int[] numbers = new int[parts.Length];
         for (int i = 0; i < parts.Length; i++)
         {
-            if (!int.TryParse(parts[i], NumberStyles.None, CultureInfo.InvariantCulture, out numbers[i]) || numbers[i] < 1 || numbers[i] > max)
+            if (
+                !int.TryParse(parts[i], NumberStyles.None, CultureInfo.InvariantCulture, out numbers[i])
+                || numbers[i] < 1
+                || numbers[i] > max
+            )
             {
-                error = $"{option} expects numbers from 1 to {max} with commas between them, and got {Shown(value)}. Example: {option} 3,5";
+                error =
+                    $"{option} expects numbers from 1 to {max} with commas between them, and got {Shown(value)}. Example: {option} 3,5";
             }
         }
 
@@ -86,7 +94,10 @@ internal sealed record CoreArguments
 
     private static double SecondsOf(string value, ref string? error)
     {
-        if (!double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds) || seconds is not (>= 0.05 and <= 600))
+        if (
+            !double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
+            || seconds is not (>= 0.05 and <= 600)
+        )
         {
             error = $"--seconds expects a number from 0.05 to 600, and got {Shown(value)}. Example: --seconds 2.5";
         }
@@ -105,7 +116,8 @@ internal sealed record CoreArguments
             case "terms":
                 return BenchmarkParts.Terms;
             default:
-                error = $"--only expects proposals, heartbeats or terms, and got {Shown(value)}. Leave it out to run all three.";
+                error =
+                    $"--only expects proposals, heartbeats or terms, and got {Shown(value)}. Leave it out to run all three.";
                 return BenchmarkParts.All;
         }
     }

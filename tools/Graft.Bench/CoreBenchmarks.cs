@@ -19,10 +19,18 @@ internal static class CoreBenchmarks
             Machine(),
             arguments.Seconds,
             Rounds,
-            Has(BenchmarkParts.Proposals) ? [.. ProposalCase.All(arguments.Nodes, arguments.Batches).Select(shape => Proposals(shape, round, rival))] : [],
+            Has(BenchmarkParts.Proposals)
+                ?
+                [
+                    .. ProposalCase
+                        .All(arguments.Nodes, arguments.Batches)
+                        .Select(shape => Proposals(shape, round, rival)),
+                ]
+                : [],
             Has(BenchmarkParts.Heartbeats) ? [.. FollowerCounts.Select(followers => Heartbeats(followers, round))] : [],
             Has(BenchmarkParts.Terms) ? [.. RunCounts.Select(runs => Terms(runs, round))] : [],
-            rival?.Description);
+            rival?.Description
+        );
 
         bool Has(BenchmarkParts part) => (arguments.Parts & part) != 0;
     }
@@ -51,7 +59,8 @@ internal static class CoreBenchmarks
             median.PerSecond,
             median.Nanoseconds,
             median.Bytes,
-            Cell(shape, median, theirs, rival));
+            Cell(shape, median, theirs, rival)
+        );
     }
 
     private static CoreReport.RivalCell? Cell(ProposalCase shape, Sample ours, List<Sample> theirs, EtcdRival? rival)
@@ -59,7 +68,12 @@ internal static class CoreBenchmarks
         if (theirs.Count > 0)
         {
             var median = Sample.MedianOf(theirs);
-            return new CoreReport.RivalCell(median.PerSecond, median.Bytes, ours.PerSecond / median.PerSecond, IsSameRun: true);
+            return new CoreReport.RivalCell(
+                median.PerSecond,
+                median.Bytes,
+                ours.PerSecond / median.PerSecond,
+                IsSameRun: true
+            );
         }
 
         return rival is not null && EtcdRival.NotedElsewhere(shape) is { } noted
@@ -80,7 +94,12 @@ internal static class CoreBenchmarks
         var benchmark = new TermRunsBenchmark(runs);
         Sample random = Median(benchmark.MeasureRandom, round);
         Sample newest = Median(benchmark.MeasureNewest, round);
-        return new CoreReport.TermRow(runs, random.Nanoseconds, newest.Nanoseconds, Math.Max(random.Bytes, newest.Bytes));
+        return new CoreReport.TermRow(
+            runs,
+            random.Nanoseconds,
+            newest.Nanoseconds,
+            Math.Max(random.Bytes, newest.Bytes)
+        );
     }
 
     private static Sample Median(Func<TimeSpan, Sample> measure, TimeSpan round)

@@ -8,7 +8,8 @@ internal sealed record CoreReport(
     IReadOnlyList<CoreReport.ProposalRow> Proposals,
     IReadOnlyList<CoreReport.HeartbeatRow> Heartbeats,
     IReadOnlyList<CoreReport.TermRow> Terms,
-    string? Rival)
+    string? Rival
+)
 {
     /// <param name="Mode">Closed or pipelined.</param>
     /// <param name="Nodes">The number of Raft cores in the cluster.</param>
@@ -17,7 +18,15 @@ internal sealed record CoreReport(
     /// <param name="Nanoseconds">The time per proposal, summed over all Raft cores.</param>
     /// <param name="Bytes">The bytes allocated per proposal, summed over all Raft cores.</param>
     /// <param name="Rival">The rival's result on the same workload, if requested and available.</param>
-    internal sealed record ProposalRow(string Mode, int Nodes, int Batch, double PerSecond, double Nanoseconds, double Bytes, RivalCell? Rival);
+    internal sealed record ProposalRow(
+        string Mode,
+        int Nodes,
+        int Batch,
+        double PerSecond,
+        double Nanoseconds,
+        double Bytes,
+        RivalCell? Rival
+    );
 
     /// <param name="PerSecond">The rival's committed proposals per second.</param>
     /// <param name="Bytes">The rival's bytes allocated per proposal, if known.</param>
@@ -27,7 +36,13 @@ internal sealed record CoreReport(
     /// </param>
     internal sealed record RivalCell(double PerSecond, double? Bytes, double Ratio, bool IsSameRun);
 
-    internal sealed record HeartbeatRow(int Followers, double LeaderNanoseconds, double LeaderBytes, double FullNanoseconds, double FullBytes);
+    internal sealed record HeartbeatRow(
+        int Followers,
+        double LeaderNanoseconds,
+        double LeaderBytes,
+        double FullNanoseconds,
+        double FullBytes
+    );
 
     internal sealed record TermRow(int Runs, double RandomNanoseconds, double NewestNanoseconds, double Bytes);
 }

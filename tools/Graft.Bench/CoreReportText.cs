@@ -26,10 +26,16 @@ internal static class CoreReportText
         bool hasRival = report.Rival is not null;
         Line(text, $"");
         Line(text, $"Proposals, from the call at the leader to the commit, stored and acknowledged by all nodes");
-        Line(text, $"  mode       nodes  batch  committed/s  ns each  B each{(hasRival ? "   rival/s  rival B  ratio" : "")}");
+        Line(
+            text,
+            $"  mode       nodes  batch  committed/s  ns each  B each{(hasRival ? "   rival/s  rival B  ratio" : "")}"
+        );
         foreach (CoreReport.ProposalRow row in report.Proposals)
         {
-            Line(text, $"  {row.Mode,-9}  {row.Nodes,5}  {row.Batch,5}  {row.PerSecond,11:N0}  {row.Nanoseconds,7:N1}  {row.Bytes,6:0.##}{(hasRival ? RivalCells(row.Rival) : "")}");
+            Line(
+                text,
+                $"  {row.Mode, -9}  {row.Nodes, 5}  {row.Batch, 5}  {row.PerSecond, 11:N0}  {row.Nanoseconds, 7:N1}  {row.Bytes, 6:0.##}{(hasRival ? RivalCells(row.Rival) : "")}"
+            );
         }
 
         if (hasRival)
@@ -46,7 +52,10 @@ internal static class CoreReportText
         }
 
         string bytes = cell.Bytes is { } known ? known.ToString("N0", CultureInfo.InvariantCulture) : "-";
-        return string.Create(CultureInfo.InvariantCulture, $"{cell.PerSecond,10:N0}  {bytes,7}  {cell.Ratio,4:0.0} x{(cell.IsSameRun ? "" : "  (other run)")}");
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{cell.PerSecond, 10:N0}  {bytes, 7}  {cell.Ratio, 4:0.0} x{(cell.IsSameRun ? "" : "  (other run)")}"
+        );
     }
 
     private static void AddHeartbeats(StringBuilder text, CoreReport report)
@@ -61,7 +70,10 @@ internal static class CoreReportText
         Line(text, $"  followers  leader ns  leader B  full ns  full B");
         foreach (CoreReport.HeartbeatRow row in report.Heartbeats)
         {
-            Line(text, $"  {row.Followers,9}  {row.LeaderNanoseconds,9:N0}  {row.LeaderBytes,8:0.##}  {row.FullNanoseconds,7:N0}  {row.FullBytes,6:0.##}");
+            Line(
+                text,
+                $"  {row.Followers, 9}  {row.LeaderNanoseconds, 9:N0}  {row.LeaderBytes, 8:0.##}  {row.FullNanoseconds, 7:N0}  {row.FullBytes, 6:0.##}"
+            );
         }
     }
 
@@ -77,7 +89,10 @@ internal static class CoreReportText
         Line(text, $"  runs  random ns  newest ns     B");
         foreach (CoreReport.TermRow row in report.Terms)
         {
-            Line(text, $"  {row.Runs,4}  {row.RandomNanoseconds,9:N1}  {row.NewestNanoseconds,9:N1}  {row.Bytes,4:0.##}");
+            Line(
+                text,
+                $"  {row.Runs, 4}  {row.RandomNanoseconds, 9:N1}  {row.NewestNanoseconds, 9:N1}  {row.Bytes, 4:0.##}"
+            );
         }
     }
 

@@ -55,30 +55,35 @@ internal sealed class EtcdRival
         string mode = shape.Mode == ProposalMode.Closed ? "closed" : "pipelined";
         (int status, string output, string errors) = RivalScript.Execute(
             _script!,
-            ["--nodes", Text(shape.Nodes), "--batch", Text(shape.Batch), "--mode", mode, "--seconds", seconds]);
+            ["--nodes", Text(shape.Nodes), "--batch", Text(shape.Batch), "--mode", mode, "--seconds", seconds]
+        );
         string[] figures = output.Split(' ', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (status == 0
+        if (
+            status == 0
             && figures.Length == 2
             && double.TryParse(figures[0], NumberStyles.Float, CultureInfo.InvariantCulture, out double perSecond)
-            && double.TryParse(figures[1], NumberStyles.Float, CultureInfo.InvariantCulture, out double bytes))
+            && double.TryParse(figures[1], NumberStyles.Float, CultureInfo.InvariantCulture, out double bytes)
+        )
         {
             return new Sample(1e9 / perSecond, bytes);
         }
 
         throw new BenchmarkFailedException(
-            $"Expected {Script} to print proposals per second and bytes per proposal; it ended with status {status} and printed '{output.Trim()}'. {errors.Trim()}");
+            $"Expected {Script} to print proposals per second and bytes per proposal; it ended with status {status} and printed '{output.Trim()}'. {errors.Trim()}"
+        );
     }
 
     /// <summary>
     /// Proposals per second with 3 nodes, recorded on a 2-core machine with etcd 3.4.23. Indicates only the order of
     /// magnitude.
     /// </summary>
-    internal static double? NotedElsewhere(ProposalCase shape) => shape switch
-    {
-        { Mode: ProposalMode.Closed, Nodes: 3, Batch: 1 } => 158_000,
-        { Mode: ProposalMode.Pipelined, Nodes: 3, Batch: 64 } => 224_000,
-        _ => null,
-    };
+    internal static double? NotedElsewhere(ProposalCase shape) =>
+        shape switch
+        {
+            { Mode: ProposalMode.Closed, Nodes: 3, Batch: 1 } => 158_000,
+            { Mode: ProposalMode.Pipelined, Nodes: 3, Batch: 64 } => 224_000,
+            _ => null,
+        };
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

@@ -13,7 +13,9 @@ internal static class FreePorts
     internal static int[] Find(int count)
     {
         TcpListener[] listeners =
-            [.. Enumerable.Range(0, count).Select(static _ => new TcpListener(IPAddress.Loopback, 0))];
+        [
+            .. Enumerable.Range(0, count).Select(static _ => new TcpListener(IPAddress.Loopback, 0)),
+        ];
         try
         {
             Array.ForEach(listeners, static listener => listener.Start());

@@ -48,8 +48,7 @@ internal sealed class HeartbeatBenchmark
             RunFull();
             rounds++;
             elapsed = Stopwatch.GetElapsedTime(start);
-        }
-        while (elapsed < duration);
+        } while (elapsed < duration);
         allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;
         return new Sample(elapsed.TotalNanoseconds / rounds, (double)allocated / rounds);
     }

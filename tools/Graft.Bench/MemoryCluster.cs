@@ -123,12 +123,15 @@ internal sealed class MemoryCluster
             {
                 throw new BenchmarkFailedException(
                     $"Expected {core.Id} to have stored and committed everything up to {last}; its log ends at {core.Log.Last}, "
-                    + $"durable up to {core.DurableIndex}, committed up to {core.CommitIndex}.");
+                        + $"durable up to {core.DurableIndex}, committed up to {core.CommitIndex}."
+                );
             }
 
             if (!_logs[i].Agrees(_logs[0], Leader.Log.Last))
             {
-                throw new BenchmarkFailedException($"Expected {core.Id} to hold the leader's entry {Leader.Log.Last}; it holds another one.");
+                throw new BenchmarkFailedException(
+                    $"Expected {core.Id} to hold the leader's entry {Leader.Log.Last}; it holds another one."
+                );
             }
         }
     }
@@ -141,7 +144,9 @@ internal sealed class MemoryCluster
         Settle();
         if (Leader.Role != Role.Leader)
         {
-            throw new BenchmarkFailedException($"Expected {Leader.Id} to lead after its campaign; it is {Leader.Role}.");
+            throw new BenchmarkFailedException(
+                $"Expected {Leader.Id} to lead after its campaign; it is {Leader.Role}."
+            );
         }
 
         CheckAllCommitted();
@@ -157,8 +162,7 @@ internal sealed class MemoryCluster
             {
                 isBusy |= Run(i);
             }
-        }
-        while (isBusy);
+        } while (isBusy);
         Committed = Leader.CommitIndex;
     }
 

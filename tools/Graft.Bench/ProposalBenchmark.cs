@@ -48,8 +48,7 @@ internal sealed class ProposalBenchmark
         {
             entries += RunTurns(TurnsPerClockReading);
             elapsed = Stopwatch.GetElapsedTime(start);
-        }
-        while (elapsed < duration);
+        } while (elapsed < duration);
         allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;
         _cluster.CheckAllCommitted();
         return new Sample(elapsed.TotalNanoseconds / entries, (double)allocated / entries);
@@ -64,7 +63,9 @@ internal sealed class ProposalBenchmark
             _cluster.RunTurn();
             if (_cluster.Committed != last)
             {
-                throw new BenchmarkFailedException($"Expected the proposal up to {last} to be committed within its turn; committed is {_cluster.Committed}.");
+                throw new BenchmarkFailedException(
+                    $"Expected the proposal up to {last} to be committed within its turn; committed is {_cluster.Committed}."
+                );
             }
         }
 

@@ -34,7 +34,12 @@ internal static class RivalScript
 
     internal static (int Status, string Output, string Errors) Execute(string file, string[] arguments)
     {
-        var start = new ProcessStartInfo(file, arguments) { UseShellExecute = false, RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(file, arguments)
+        {
+            UseShellExecute = false,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         using Process process = Process.Start(start)
             ?? throw new BenchmarkFailedException($"Expected {file} to start; it did not.");
         string output = process.StandardOutput.ReadToEnd();

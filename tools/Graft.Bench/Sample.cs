@@ -9,5 +9,8 @@ internal sealed record Sample(double Nanoseconds, double Bytes)
     /// Returns the median time and the maximum allocation, because an allocation in any round is significant.
     /// </summary>
     internal static Sample MedianOf(IReadOnlyList<Sample> samples) =>
-        new(samples.Select(sample => sample.Nanoseconds).Order().ElementAt(samples.Count / 2), samples.Max(sample => sample.Bytes));
+        new(
+            samples.Select(sample => sample.Nanoseconds).Order().ElementAt(samples.Count / 2),
+            samples.Max(sample => sample.Bytes)
+        );
 }

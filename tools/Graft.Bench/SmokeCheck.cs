@@ -63,12 +63,20 @@ internal static class SmokeCheck
 
         if (follower.BytesPerEntry > EntryBytesMax)
         {
-            failures.Add(FormattableString.Invariant($"Expected a follower to allocate nothing for an entry; it allocates {follower.BytesPerEntry:0.##} bytes.\n{follower.ToText()}"));
+            failures.Add(
+                FormattableString.Invariant(
+                    $"Expected a follower to allocate nothing for an entry; it allocates {follower.BytesPerEntry:0.##} bytes.\n{follower.ToText()}"
+                )
+            );
         }
     }
 
     private static Task<FollowerReport> MeasureFollowerAsync() =>
-        FollowerCommand.MeasureAsync(Directory.Exists(Memory) ? Memory : Path.GetTempPath(), appends: 200, hasTypes: true);
+        FollowerCommand.MeasureAsync(
+            Directory.Exists(Memory) ? Memory : Path.GetTempPath(),
+            appends: 200,
+            hasTypes: true
+        );
 
     // The index may use 64 MiB per ten million entries. Allocations must be per segment (every 200,000 entries), not
     // per entry.
@@ -77,12 +85,20 @@ internal static class SmokeCheck
         LogReport.MemoryRow memory = LogBenchmarks.Memory(entries: 1_000_000);
         if (memory.BytesPerEntry > 6.7)
         {
-            failures.Add(FormattableString.Invariant($"Expected the log's index to take at most 6.7 bytes per entry; it takes {memory.BytesPerEntry:0.00}."));
+            failures.Add(
+                FormattableString.Invariant(
+                    $"Expected the log's index to take at most 6.7 bytes per entry; it takes {memory.BytesPerEntry:0.00}."
+                )
+            );
         }
 
         if (memory.AllocatedPerEntry > 0.02)
         {
-            failures.Add(FormattableString.Invariant($"Expected an appended entry to allocate nothing; it allocates {memory.AllocatedPerEntry:0.####} bytes."));
+            failures.Add(
+                FormattableString.Invariant(
+                    $"Expected an appended entry to allocate nothing; it allocates {memory.AllocatedPerEntry:0.####} bytes."
+                )
+            );
         }
     }
 
@@ -98,7 +114,11 @@ internal static class SmokeCheck
 
         if (sample.Bytes > 0)
         {
-            failures.Add(FormattableString.Invariant($"Expected {what} to allocate nothing; it allocates {sample.Bytes:0.####} bytes."));
+            failures.Add(
+                FormattableString.Invariant(
+                    $"Expected {what} to allocate nothing; it allocates {sample.Bytes:0.####} bytes."
+                )
+            );
         }
     }
 }

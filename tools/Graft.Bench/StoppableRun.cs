@@ -30,8 +30,8 @@ internal static class StoppableRun
             await Console.Error.WriteLineAsync("Stopped. Its processes have ended, and their data is removed.");
             return BenchCommand.Failure;
         }
-        catch (Exception exception) when (
-            exception is BenchmarkFailedException or IOException or HttpRequestException or SocketException)
+        catch (Exception exception)
+            when (exception is BenchmarkFailedException or IOException or HttpRequestException or SocketException)
         {
             await Console.Error.WriteLineAsync(exception.Message);
             return BenchCommand.Failure;

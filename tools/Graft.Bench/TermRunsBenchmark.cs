@@ -49,13 +49,14 @@ internal sealed class TermRunsBenchmark
 
             asked += Questions;
             elapsed = Stopwatch.GetElapsedTime(start);
-        }
-        while (elapsed < duration);
+        } while (elapsed < duration);
         allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;
 
         // Use the results, so that the compiler can't eliminate the lookups.
         return sum >= asked
             ? new Sample(elapsed.TotalNanoseconds / asked, (double)allocated / asked)
-            : throw new BenchmarkFailedException($"Expected a term of 1 or more for each of {asked} entries; they add up to {sum}.");
+            : throw new BenchmarkFailedException(
+                $"Expected a term of 1 or more for each of {asked} entries; they add up to {sum}."
+            );
     }
 }

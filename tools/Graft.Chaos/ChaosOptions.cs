@@ -5,8 +5,7 @@ namespace Graft.Chaos;
 /// <summary>The parsed and validated command line.</summary>
 internal sealed record ChaosOptions
 {
-    internal const string Usage =
-        """
+    internal const string Usage = """
         usage: ./chaos [--layer run|start] [--minutes M] [--seed N] [--network namespaces|loopback] [--keep DIRECTORY]
                        [--released COMMIT] [--only TEXT]
                ./chaos --gigabytes N [--rows N] [--seed N] [--network namespaces|loopback] [--keep DIRECTORY]
@@ -35,15 +34,20 @@ internal sealed record ChaosOptions
     internal string Layer { get; private init; } = "";
 
     /// <summary>The requested runs, in order.</summary>
-    internal IReadOnlyList<ChaosOptions> Runs => Layer.Length > 0
-        ? [this]
-        :
-        [
-            .. Layers.Select(layer => this with
-            {
-                Layer = layer, Minutes = Minutes / 2, Keep = Keep is null ? null : Path.Join(Keep, layer),
-            }),
-        ];
+    internal IReadOnlyList<ChaosOptions> Runs =>
+        Layer.Length > 0
+            ? [this]
+            :
+            [
+                .. Layers.Select(layer =>
+                    this with
+                    {
+                        Layer = layer,
+                        Minutes = Minutes / 2,
+                        Keep = Keep is null ? null : Path.Join(Keep, layer),
+                    }
+                ),
+            ];
 
     internal double Minutes { get; private init; } = 1;
 
@@ -67,9 +71,15 @@ internal sealed record ChaosOptions
     internal string? Judged { get; private init; }
 
     /// <summary>The command line that repeats this run.</summary>
-    internal string Command => (Size is { } size
-            ? string.Create(CultureInfo.InvariantCulture, $"./chaos --gigabytes {size.Gigabytes} --rows {size.Rows}")
-            : string.Create(CultureInfo.InvariantCulture, $"./chaos --layer {Layer} --minutes {Minutes}"))
+    internal string Command =>
+        (
+            Size is { } size
+                ? string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"./chaos --gigabytes {size.Gigabytes} --rows {size.Rows}"
+                )
+                : string.Create(CultureInfo.InvariantCulture, $"./chaos --layer {Layer} --minutes {Minutes}")
+        )
         + string.Create(CultureInfo.InvariantCulture, $" --seed {Seed}")
         + (Released is null ? "" : $" --released {Released}")
         + (Only.Length == 0 ? "" : $" --only '{Only}'")
@@ -86,20 +96,27 @@ internal sealed record ChaosOptions
         for (int place = 0; place < arguments.Length; place += 2)
         {
             string name = arguments[place];
-            string value = place + 1 < arguments.Length && arguments[place + 1].Length > 0
-                ? arguments[place + 1]
-                : throw new FormatException($"{name} needs a value.");
+            string value =
+                place + 1 < arguments.Length && arguments[place + 1].Length > 0
+                    ? arguments[place + 1]
+                    : throw new FormatException($"{name} needs a value.");
             options = name switch
             {
                 "--layer" when value is "run" or "start" => options with { Layer = value },
                 "--minutes" when IsPositive(value, out double minutes) => options with { Minutes = minutes },
-                "--seed" when ulong.TryParse(value, CultureInfo.InvariantCulture, out ulong seed) =>
-                    options with { Seed = seed },
-                "--network" when value is "namespaces" or "loopback" =>
-                    options with { HasNamespaces = value == "namespaces" },
+                "--seed" when ulong.TryParse(value, CultureInfo.InvariantCulture, out ulong seed) => options with
+                {
+                    Seed = seed,
+                },
+                "--network" when value is "namespaces" or "loopback" => options with
+                {
+                    HasNamespaces = value == "namespaces",
+                },
                 "--gigabytes" when IsPositive(value, out double size) => options with { Gigabytes = size },
-                "--rows" when int.TryParse(value, CultureInfo.InvariantCulture, out int rows) =>
-                    options with { Rows = rows },
+                "--rows" when int.TryParse(value, CultureInfo.InvariantCulture, out int rows) => options with
+                {
+                    Rows = rows,
+                },
                 "--judge" => options with { Judged = value },
                 "--released" when value.All(char.IsAsciiLetterOrDigit) => options with { Released = value },
                 "--only" => options with { Only = value },
@@ -126,12 +143,16 @@ internal sealed record ChaosOptions
         }
 
         return options.Gigabytes is { } gigabytes
-            ? options with { Size = DatabaseSize.Of(gigabytes, options.Rows) }
+            ? options with
+            {
+                Size = DatabaseSize.Of(gigabytes, options.Rows),
+            }
             : options;
     }
 
     // Don't allow thousands separators, or 0,5 would parse as 5.
     private static bool IsPositive(string text, out double number) =>
         double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out number)
-        && number > 0 && double.IsFinite(number);
+        && number > 0
+        && double.IsFinite(number);
 }

@@ -7,8 +7,7 @@ namespace Graft.DataBench;
 /// <summary>The options of <c>./bench dotnet</c>.</summary>
 internal sealed record DataArguments
 {
-    internal const string Usage =
-        """
+    internal const string Usage = """
         Usage: ./bench dotnet [options]
 
         Measures what a .NET application does with a database, through Dapper and through Entity Framework Core: it
@@ -39,7 +38,10 @@ internal sealed record DataArguments
     internal bool IsJson { get; private init; }
 
     internal static bool TryParse(
-        ReadOnlySpan<string> args, out DataArguments arguments, [NotNullWhen(false)] out string? error)
+        ReadOnlySpan<string> args,
+        out DataArguments arguments,
+        [NotNullWhen(false)] out string? error
+    )
     {
         arguments = new DataArguments();
         error = null;
@@ -65,16 +67,24 @@ internal sealed record DataArguments
     }
 
     // Returns null if the option is unknown or the value is invalid.
-    private DataArguments? With(string option, string value) => option switch
-    {
-        "--json" => this with { IsJson = true },
-        "--clients" when HttpArguments.ParseMany(value) is { } many => this with { Clients = many },
-        "--rounds" when HttpArguments.TryNumber(value, 99, out int rounds) => this with { Rounds = rounds },
-        "--seconds" when double.TryParse(
-            value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
-            && seconds is >= 0.1 and <= 600 => this with { Seconds = seconds },
-        "--postgres" when File.Exists(Path.Join(value, "initdb")) => this with { Postgres = value },
-        "--dir" when System.IO.Directory.Exists(value) => this with { Directory = value },
-        _ => null,
-    };
+    private DataArguments? With(string option, string value) =>
+        option switch
+        {
+            "--json" => this with { IsJson = true },
+            "--clients" when HttpArguments.ParseMany(value) is { } many => this with { Clients = many },
+            "--rounds" when HttpArguments.TryNumber(value, 99, out int rounds) => this with { Rounds = rounds },
+            "--seconds"
+                when double.TryParse(
+                    value,
+                    NumberStyles.AllowDecimalPoint,
+                    CultureInfo.InvariantCulture,
+                    out double seconds
+                ) && seconds is >= 0.1 and <= 600 => this with
+            {
+                Seconds = seconds,
+            },
+            "--postgres" when File.Exists(Path.Join(value, "initdb")) => this with { Postgres = value },
+            "--dir" when System.IO.Directory.Exists(value) => this with { Directory = value },
+            _ => null,
+        };
 }

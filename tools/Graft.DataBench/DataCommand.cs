@@ -90,11 +90,15 @@ internal static class DataCommand
         return new DataReport(
             arguments.Rounds,
             arguments.Seconds,
-            [.. runs.Select(static run => new DataReport.Row(
-                run.Key.Work.Name,
-                run.Key.Clients,
-                run.Key.Shop.Name,
-                run.Value.OrderBy(static figures => figures.PerSecond).ElementAt(run.Value.Count / 2)))]);
+            [
+                .. runs.Select(static run => new DataReport.Row(
+                    run.Key.Work.Name,
+                    run.Key.Clients,
+                    run.Key.Shop.Name,
+                    run.Value.OrderBy(static figures => figures.PerSecond).ElementAt(run.Value.Count / 2)
+                )),
+            ]
+        );
     }
 
     // In their first seconds, the client and the servers are still JIT-compiling.

@@ -13,16 +13,18 @@ internal sealed record DataReport(int Rounds, double Seconds, IReadOnlyList<Data
     {
         var text = new StringBuilder();
         text.AppendLine(
-            CultureInfo.InvariantCulture, $"{Rounds} rounds of {Seconds:0.0} s of each in turns; the median round");
+            CultureInfo.InvariantCulture,
+            $"{Rounds} rounds of {Seconds:0.0} s of each in turns; the median round"
+        );
         text.AppendLine();
         text.AppendLine("work                    clients  database             /s     p50 ms     p99 ms");
         string last = "";
         foreach (Row row in Rows)
         {
-            string head = string.Create(CultureInfo.InvariantCulture, $"{row.Work,-22}  {row.Clients,7}");
+            string head = string.Create(CultureInfo.InvariantCulture, $"{row.Work, -22}  {row.Clients, 7}");
             text.Append(head == last ? new string(' ', head.Length) : head);
-            text.Append(CultureInfo.InvariantCulture, $"  {row.Database,-15} {row.Figures.PerSecond,8:N0} ");
-            text.AppendLine(CultureInfo.InvariantCulture, $"{row.Figures.P50,10:0.00} {row.Figures.P99,10:0.00}");
+            text.Append(CultureInfo.InvariantCulture, $"  {row.Database, -15} {row.Figures.PerSecond, 8:N0} ");
+            text.AppendLine(CultureInfo.InvariantCulture, $"{row.Figures.P50, 10:0.00} {row.Figures.P99, 10:0.00}");
             last = head;
         }
 

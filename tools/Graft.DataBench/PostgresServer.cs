@@ -42,13 +42,21 @@ internal sealed class PostgresServer : IAsyncDisposable
     internal static string? FindPrograms()
     {
         const string versions = "/usr/lib/postgresql";
-        return !Directory.Exists(versions) ? null : Directory.GetDirectories(versions)
-            .Select(static version => Path.Join(version, "bin"))
-            .Where(static programs => File.Exists(Path.Join(programs, "initdb")))
-            .MaxBy(static programs => int.TryParse(
-                Path.GetFileName(Path.GetDirectoryName(programs)), CultureInfo.InvariantCulture, out int version)
-                ? version
-                : 0);
+        return !Directory.Exists(versions)
+            ? null
+            : Directory
+                .GetDirectories(versions)
+                .Select(static version => Path.Join(version, "bin"))
+                .Where(static programs => File.Exists(Path.Join(programs, "initdb")))
+                .MaxBy(static programs =>
+                    int.TryParse(
+                        Path.GetFileName(Path.GetDirectoryName(programs)),
+                        CultureInfo.InvariantCulture,
+                        out int version
+                    )
+                        ? version
+                        : 0
+                );
     }
 
     /// <summary>Starts a server.</summary>
@@ -67,9 +75,14 @@ internal sealed class PostgresServer : IAsyncDisposable
         await server.CallAsync("initdb", ["-D", data, "-U", User, "-A", "trust", "-E", "UTF8", "--locale=C"], stop);
         int port = new NpgsqlConnectionStringBuilder(server.ConnectionString).Port;
         string options = string.Create(
-            CultureInfo.InvariantCulture, $"-p {port} -c listen_addresses=127.0.0.1 -c unix_socket_directories=");
+            CultureInfo.InvariantCulture,
+            $"-p {port} -c listen_addresses=127.0.0.1 -c unix_socket_directories="
+        );
         await server.CallAsync(
-            "pg_ctl", ["-s", "-D", data, "-w", "-l", Path.Join(data, "log"), "-o", options, "start"], stop);
+            "pg_ctl",
+            ["-s", "-D", data, "-w", "-l", Path.Join(data, "log"), "-o", options, "start"],
+            stop
+        );
         return server;
     }
 
@@ -112,7 +125,8 @@ internal sealed class PostgresServer : IAsyncDisposable
         if (process.ExitCode != 0)
         {
             throw new BenchmarkFailedException(
-                $"{program} {string.Join(' ', arguments)} ended with status {process.ExitCode}.");
+                $"{program} {string.Join(' ', arguments)} ended with status {process.ExitCode}."
+            );
         }
     }
 }

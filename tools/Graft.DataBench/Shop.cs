@@ -28,7 +28,8 @@ internal sealed class Shop : IAsyncDisposable
         Func<DbConnection> connect,
         Action<DbContextOptionsBuilder> configure,
         DbDataSource? source = null,
-        IAsyncDisposable? server = null)
+        IAsyncDisposable? server = null
+    )
     {
         (Name, _connect, _source, _server) = (name, connect, source, server);
         var options = new DbContextOptionsBuilder<ShopContext>();
@@ -45,7 +46,12 @@ internal sealed class Shop : IAsyncDisposable
         IHttpCluster cluster = await OwnHttpCluster.StartAsync(root, otherBuild: null, stop);
         var source = new GraftDataSource($"Host={cluster.Leader.Authority}");
         return new Shop(
-            "Graft, 3 nodes", source.CreateConnection, options => options.UseGraft(source), source, cluster);
+            "Graft, 3 nodes",
+            source.CreateConnection,
+            options => options.UseGraft(source),
+            source,
+            cluster
+        );
     }
 
     /// <summary>Creates a SQLite file that is synced at each commit, like the servers.</summary>
@@ -124,13 +130,25 @@ internal sealed class Shop : IAsyncDisposable
 
     private static Customer NewCustomer(int id)
     {
-        var customer = new Customer { Id = id, Name = $"Customer {id}", City = $"City {id % 50}" };
+        var customer = new Customer
+        {
+            Id = id,
+            Name = $"Customer {id}",
+            City = $"City {id % 50}",
+        };
         for (int order = 0; order < OrdersOfEach; order++)
         {
             var placed = new Order { PlacedAt = (id * 1_000L) + order, Note = "as usual" };
             for (int line = 1; line <= LinesOfEach; line++)
             {
-                placed.Lines.Add(new OrderLine { Article = $"Article {line}", Quantity = line, Cents = 100 * line });
+                placed.Lines.Add(
+                    new OrderLine
+                    {
+                        Article = $"Article {line}",
+                        Quantity = line,
+                        Cents = 100 * line,
+                    }
+                );
             }
 
             customer.Orders.Add(placed);

@@ -17,8 +17,11 @@ internal sealed class ShopContext(DbContextOptions<ShopContext> options) : DbCon
         modelBuilder.Entity<OrderLine>().ToTable("line").HasIndex(static line => line.OrderId);
 
         // PostgreSQL folds unquoted names to lower case.
-        foreach (IMutableProperty property in modelBuilder.Model.GetEntityTypes().SelectMany(
-            static entity => entity.GetProperties()))
+        foreach (
+            IMutableProperty property in modelBuilder
+                .Model.GetEntityTypes()
+                .SelectMany(static entity => entity.GetProperties())
+        )
         {
             property.SetColumnName(property.Name.ToLowerInvariant());
         }

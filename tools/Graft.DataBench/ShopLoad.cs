@@ -13,12 +13,18 @@ internal static class ShopLoad
 {
     /// <summary>Warms up the given number of clients briefly and measures them.</summary>
     internal static async Task<ShopFigures> RunAsync(
-        Shop shop, ShopWork work, int clients, double seconds, CancellationToken stop)
+        Shop shop,
+        ShopWork work,
+        int clients,
+        double seconds,
+        CancellationToken stop
+    )
     {
         var lead = TimeSpan.FromSeconds(Math.Clamp(seconds / 5, 0.1, 1));
         long start = Stopwatch.GetTimestamp();
         List<double>[] times = await Task.WhenAll(
-            Enumerable.Range(0, clients).Select(client => Task.Run(() => LoopAsync(client), stop)));
+            Enumerable.Range(0, clients).Select(client => Task.Run(() => LoopAsync(client), stop))
+        );
         double[] all = [.. times.SelectMany(static some => some).Order()];
         return all.Length == 0
             ? new ShopFigures(0, 0, 0)

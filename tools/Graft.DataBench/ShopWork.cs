@@ -26,7 +26,8 @@ internal sealed record ShopWork(string Name, Func<Shop, int, Task> RunAsync)
         await using DbConnection connection = shop.Connect();
         long id = await connection.ExecuteScalarAsync<long>(
             "INSERT INTO purchase(customerid, placedat, note) VALUES (@customer, 0, 'by bench') RETURNING id",
-            new { customer });
+            new { customer }
+        );
         Check(id > 0);
     }
 
@@ -34,7 +35,9 @@ internal sealed record ShopWork(string Name, Func<Shop, int, Task> RunAsync)
     {
         await using DbConnection connection = shop.Connect();
         Customer? found = await connection.QuerySingleAsync<Customer>(
-            "SELECT id, name, city FROM customer WHERE id = @customer", new { customer });
+            "SELECT id, name, city FROM customer WHERE id = @customer",
+            new { customer }
+        );
         Check(found.Id == customer);
     }
 
@@ -43,14 +46,19 @@ internal sealed record ShopWork(string Name, Func<Shop, int, Task> RunAsync)
         await using DbConnection connection = shop.Connect();
         var key = new { customer, PageSize };
         Customer? found = await connection.QuerySingleAsync<Customer>(
-            "SELECT id, name, city FROM customer WHERE id = @customer", key);
+            "SELECT id, name, city FROM customer WHERE id = @customer",
+            key
+        );
         IEnumerable<OrderTotal> orders = await connection.QueryAsync<OrderTotal>(
             "SELECT p.id AS id, p.placedat AS placedat, CAST(SUM(l.quantity * l.cents) AS BIGINT) AS cents "
                 + "FROM purchase p JOIN line l ON l.orderid = p.id WHERE p.customerid = @customer "
                 + "GROUP BY p.id, p.placedat ORDER BY p.id LIMIT @PageSize",
-            key);
+            key
+        );
         long count = await connection.ExecuteScalarAsync<long>(
-            "SELECT count(*) FROM purchase WHERE customerid = @customer", key);
+            "SELECT count(*) FROM purchase WHERE customerid = @customer",
+            key
+        );
         Check(found.Id == customer && orders.Count() == PageSize && count >= PageSize);
     }
 
@@ -74,8 +82,8 @@ internal sealed record ShopWork(string Name, Func<Shop, int, Task> RunAsync)
     {
         await using ShopContext context = shop.CreateContext();
         Customer found = await context.Customers.AsNoTracking().SingleAsync(one => one.Id == customer);
-        var orders = await context.Orders
-            .Where(order => order.CustomerId == customer && order.Lines.Count > 0)
+        var orders = await context
+            .Orders.Where(order => order.CustomerId == customer && order.Lines.Count > 0)
             .OrderBy(static order => order.Id)
             .Take(PageSize)
             .Select(static order => new

@@ -91,7 +91,10 @@ static int Count(IDiskFile file, int size)
 {
     byte[] record = new byte[size];
     int count = 0;
-    while (file.Read(record, (long)count * size) == size && !record.AsSpan().ContainsAnyExcept(unchecked((byte)(count + 1))))
+    while (
+        file.Read(record, (long)count * size) == size
+        && !record.AsSpan().ContainsAnyExcept(unchecked((byte)(count + 1)))
+    )
     {
         count++;
     }
@@ -158,4 +161,5 @@ static void Try(string what, Action action)
     }
 }
 
-static void Report(string what, DiskException failure) => Console.WriteLine($"{what}: {failure.Error}: {failure.Message}");
+static void Report(string what, DiskException failure) =>
+    Console.WriteLine($"{what}: {failure.Error}: {failure.Message}");

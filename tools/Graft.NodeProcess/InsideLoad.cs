@@ -14,7 +14,9 @@ internal sealed class InsideLoad(IReadOnlyList<GraftGroup> groups, LoadOrder ord
     internal async Task<LoadResult> RunAsync(Func<string, Task> say)
     {
         Task<(List<long> Done, long Failed)>[] clients =
-            [.. Enumerable.Range(1, order.Clients).Select(client => Task.Run(() => CallAsync((ulong)client)))];
+        [
+            .. Enumerable.Range(1, order.Clients).Select(client => Task.Run(() => CallAsync((ulong)client))),
+        ];
         await Task.Delay(TimeSpan.FromSeconds(order.Before));
         await say(LoadOrder.Measuring);
         long start = Stopwatch.GetTimestamp();
@@ -26,7 +28,10 @@ internal sealed class InsideLoad(IReadOnlyList<GraftGroup> groups, LoadOrder ord
         await say(LoadOrder.Measured);
         (List<long> Done, long Failed)[] ended = await Task.WhenAll(clients);
         return LoadResult.Of(
-            ended.SelectMany(static client => client.Done), ended.Sum(static client => client.Failed), seconds);
+            ended.SelectMany(static client => client.Done),
+            ended.Sum(static client => client.Failed),
+            seconds
+        );
     }
 
     private async Task<(List<long> Done, long Failed)> CallAsync(ulong client)

@@ -42,14 +42,18 @@ internal sealed class LedgerMachine : IStateMachine
     public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation)
     {
         ulong argument = BinaryPrimitives.ReadUInt64LittleEndian(query.Span[1..]);
-        return ValueTask.FromResult<ReadOnlyMemory<byte>>(query.Span[0] switch
-        {
-            LedgerQuery.RegisterKind => _registers.TryGetValue(argument, out byte[]? value) ? value.ToArray() : [],
-            LedgerQuery.LastKind => BitConverter.GetBytes(_clients.TryGetValue(argument, out NumberRuns? runs) ? runs.Last : 0),
-            LedgerQuery.ReportKind => Encoding.UTF8.GetBytes(Report()),
-            LedgerQuery.FiguresKind => Figures?.Invoke().Encode() ?? [],
-            _ => throw new ArgumentException($"No such query: {query.Span[0]}.", nameof(query)),
-        });
+        return ValueTask.FromResult<ReadOnlyMemory<byte>>(
+            query.Span[0] switch
+            {
+                LedgerQuery.RegisterKind => _registers.TryGetValue(argument, out byte[]? value) ? value.ToArray() : [],
+                LedgerQuery.LastKind => BitConverter.GetBytes(
+                    _clients.TryGetValue(argument, out NumberRuns? runs) ? runs.Last : 0
+                ),
+                LedgerQuery.ReportKind => Encoding.UTF8.GetBytes(Report()),
+                LedgerQuery.FiguresKind => Figures?.Invoke().Encode() ?? [],
+                _ => throw new ArgumentException($"No such query: {query.Span[0]}.", nameof(query)),
+            }
+        );
     }
 
     public ValueTask<IStateImage> CaptureAsync()
@@ -148,12 +152,16 @@ internal sealed class LedgerMachine : IStateMachine
         }
     }
 
-    private void Mix(ulong word) => _digest = unchecked((BitOperations.RotateLeft(_digest, 23) ^ word) * 0x9E37_79B9_7F4A_7C15);
+    private void Mix(ulong word) =>
+        _digest = unchecked((BitOperations.RotateLeft(_digest, 23) ^ word) * 0x9E37_79B9_7F4A_7C15);
 
     private string Report()
     {
         var text = new StringBuilder();
-        text.Append(System.Globalization.CultureInfo.InvariantCulture, $"applied {_applied} digest {_digest:x16} registers {_registers.Count}\n");
+        text.Append(
+            System.Globalization.CultureInfo.InvariantCulture,
+            $"applied {_applied} digest {_digest:x16} registers {_registers.Count}\n"
+        );
         foreach ((ulong client, NumberRuns numbers) in _clients)
         {
             text.Append(System.Globalization.CultureInfo.InvariantCulture, $"{client} {numbers}\n");

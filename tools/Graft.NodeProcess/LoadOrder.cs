@@ -26,7 +26,12 @@ internal sealed record LoadOrder(int Clients, int Size, double Before, double Se
     /// <param name="cancellation">Cancels the wait. The load continues, so the caller must stop the process.</param>
     /// <exception cref="IOException">The process has exited.</exception>
     internal async Task<LoadResult> GiveAsync(
-        TextWriter input, TextReader output, string suffix, Func<Task> edge, CancellationToken cancellation)
+        TextWriter input,
+        TextReader output,
+        string suffix,
+        Func<Task> edge,
+        CancellationToken cancellation
+    )
     {
         await input.WriteLineAsync($"{this}{suffix}".AsMemory(), cancellation);
         await input.FlushAsync(cancellation);

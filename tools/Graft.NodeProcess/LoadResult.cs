@@ -12,7 +12,14 @@ namespace Graft.NodeProcess;
 /// <param name="P999">The 99.9th percentile in milliseconds.</param>
 /// <param name="Max">The maximum latency in milliseconds.</param>
 internal sealed record LoadResult(
-    long Done, long Failed, double Seconds, double P50, double P99, double P999, double Max)
+    long Done,
+    long Failed,
+    double Seconds,
+    double P50,
+    double P99,
+    double P999,
+    double Max
+)
 {
     private const string Word = "loaded";
 

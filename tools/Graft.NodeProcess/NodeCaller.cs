@@ -29,21 +29,42 @@ internal sealed class NodeCaller(NodeConnections connections, int first)
     internal Task<CallEnd> WriteAsync(WriteCall write, TimeSpan timeout, CancellationToken cancellation = default) =>
         CallAsync(CallMethod.Write, write.Encode(), isRepeatable: write.Options.Session != 0, timeout, cancellation);
 
-    internal Task<CallEnd> ReadAsync(ReadConsistency consistency, byte[] query, TimeSpan timeout, CancellationToken cancellation = default) =>
-        CallAsync(CallMethod.Read, new ReadCall(consistency, query).Encode(), isRepeatable: true, timeout, cancellation);
+    internal Task<CallEnd> ReadAsync(
+        ReadConsistency consistency,
+        byte[] query,
+        TimeSpan timeout,
+        CancellationToken cancellation = default
+    ) =>
+        CallAsync(
+            CallMethod.Read,
+            new ReadCall(consistency, query).Encode(),
+            isRepeatable: true,
+            timeout,
+            cancellation
+        );
 
     /// <summary>Opens a session. If a response is lost, that session is leaked.</summary>
     /// <exception cref="IOException">No session could be opened.</exception>
     internal async Task<ulong> OpenSessionAsync(TimeSpan timeout, CancellationToken cancellation = default)
     {
-        byte[] open = new WriteCall(WriteForm.OpenSession, default, BitConverter.GetBytes(TimeSpan.FromHours(1).Ticks)).Encode();
+        byte[] open = new WriteCall(
+            WriteForm.OpenSession,
+            default,
+            BitConverter.GetBytes(TimeSpan.FromHours(1).Ticks)
+        ).Encode();
         CallEnd end = await CallAsync(CallMethod.Write, open, isRepeatable: true, timeout, cancellation);
         return end.Outcome == CallOutcome.Done && WriteReply.TryRead(end.Body, out WriteResult result)
             ? result.Index.Value
             : throw new IOException($"No session was opened ({end.Outcome}). {end.Text}");
     }
 
-    internal async Task<CallEnd> CallAsync(ushort method, byte[] body, bool isRepeatable, TimeSpan timeout, CancellationToken cancellation = default)
+    internal async Task<CallEnd> CallAsync(
+        ushort method,
+        byte[] body,
+        bool isRepeatable,
+        TimeSpan timeout,
+        CancellationToken cancellation = default
+    )
     {
         long start = Stopwatch.GetTimestamp();
         bool mayBeDone = false;
@@ -62,7 +83,13 @@ internal sealed class NodeCaller(NodeConnections connections, int first)
             try
             {
                 connection = await connections.GetAsync(node, cancellation);
-                CallReply reply = await connection.CallAsync(method, GraftNode.DefaultGroup, body, left < Attempt ? left : Attempt, cancellation);
+                CallReply reply = await connection.CallAsync(
+                    method,
+                    GraftNode.DefaultGroup,
+                    body,
+                    left < Attempt ? left : Attempt,
+                    cancellation
+                );
                 if (reply.Status == ReplyStatus.Done)
                 {
                     return new CallEnd(CallOutcome.Done, reply.Body, "");
@@ -96,13 +123,22 @@ internal sealed class NodeCaller(NodeConnections connections, int first)
     // Temporary failures are retried. Any other rejection is final.
     private static (bool IsFinal, bool IsUnknown, string Text) Judge(CallReply reply)
     {
-        if (reply.Status is not (ReplyStatus.Rejected or ReplyStatus.Unknown or ReplyStatus.NotRead) || !FailureReply.TryRead(reply.Body.Span, out FailureReply failure))
+        if (
+            reply.Status is not (ReplyStatus.Rejected or ReplyStatus.Unknown or ReplyStatus.NotRead)
+            || !FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
+        )
         {
             return (false, reply.Status != CallStatus.Overloaded, $"Status {reply.Status:x}.");
         }
 
-        bool isFinal = failure.Reason is RejectReason.TooLarge or RejectReason.SessionExpired or RejectReason.Fenced
-            or RejectReason.NoSuchGroup or RejectReason.AnswerForgotten or RejectReason.Malformed;
+        bool isFinal =
+            failure.Reason
+            is RejectReason.TooLarge
+                or RejectReason.SessionExpired
+                or RejectReason.Fenced
+                or RejectReason.NoSuchGroup
+                or RejectReason.AnswerForgotten
+                or RejectReason.Malformed;
         return (isFinal, reply.Status == ReplyStatus.Unknown, $"{failure.Reason}: {failure.Text}");
     }
 }

@@ -82,7 +82,9 @@ internal sealed class NodeChild : IAsyncDisposable
             RedirectStandardError = true,
             UseShellExecute = false,
         };
-        var child = new NodeChild(Process.Start(start) ?? throw new IOException("The process of the node was not started."));
+        var child = new NodeChild(
+            Process.Start(start) ?? throw new IOException("The process of the node was not started.")
+        );
         try
         {
             await child.AwaitReadyAsync(cancellation);

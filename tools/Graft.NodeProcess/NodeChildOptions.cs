@@ -20,5 +20,13 @@ internal sealed record NodeChildOptions
     internal IReadOnlyList<string> Extra { get; init; } = [];
 
     internal IEnumerable<string> Arguments() =>
-        ["--data", Data, "--listen", Listen.ToString(), .. Join.SelectMany(static each => (string[])["--join", each.ToString()]), .. Extra, "--tied"];
+        [
+            "--data",
+            Data,
+            "--listen",
+            Listen.ToString(),
+            .. Join.SelectMany(static each => (string[])["--join", each.ToString()]),
+            .. Extra,
+            "--tied",
+        ];
 }

@@ -5,7 +5,11 @@ namespace Graft.NodeProcess;
 /// <summary>Keeps one shared connection to each node, opened on demand and reopened after it is lost.</summary>
 internal sealed class NodeConnections(IReadOnlyList<NodeAddress> addresses) : IAsyncDisposable
 {
-    private static readonly CallConnectionOptions Options = new() { ConnectTimeout = TimeSpan.FromSeconds(1), HelloTimeout = TimeSpan.FromSeconds(1) };
+    private static readonly CallConnectionOptions Options = new()
+    {
+        ConnectTimeout = TimeSpan.FromSeconds(1),
+        HelloTimeout = TimeSpan.FromSeconds(1),
+    };
 
     private readonly SocketNetwork _network = new();
     private readonly SemaphoreSlim[] _gates = [.. addresses.Select(static _ => new SemaphoreSlim(1))];
@@ -16,7 +20,9 @@ internal sealed class NodeConnections(IReadOnlyList<NodeAddress> addresses) : IA
     /// <summary>Returns a connection that isn't known to be closed.</summary>
     /// <exception cref="IOException">The node is unreachable.</exception>
     internal ValueTask<CallConnection> GetAsync(int node, CancellationToken cancellation) =>
-        Volatile.Read(ref _connections[node]) is { WhyClosed: null } up ? ValueTask.FromResult(up) : OpenAsync(node, cancellation);
+        Volatile.Read(ref _connections[node]) is { WhyClosed: null } up
+            ? ValueTask.FromResult(up)
+            : OpenAsync(node, cancellation);
 
     /// <summary>Queries the statistics of one specific node.</summary>
     /// <exception cref="IOException">The node didn't return them.</exception>
@@ -24,8 +30,17 @@ internal sealed class NodeConnections(IReadOnlyList<NodeAddress> addresses) : IA
     {
         CallConnection connection = await GetAsync(node, cancellation);
         byte[] body = new ReadCall(ReadConsistency.Local, LedgerQuery.Figures).Encode();
-        CallReply reply = await connection.CallAsync(CallMethod.Read, GraftNode.DefaultGroup, body, TimeSpan.FromSeconds(2), cancellation);
-        return reply.Status == ReplyStatus.Done && ReadReply.TryRead(reply.Body, out QueryResult result) && NodeFigures.TryDecode(result.Answer.Span, out NodeFigures figures)
+        CallReply reply = await connection.CallAsync(
+            CallMethod.Read,
+            GraftNode.DefaultGroup,
+            body,
+            TimeSpan.FromSeconds(2),
+            cancellation
+        );
+        return
+            reply.Status == ReplyStatus.Done
+            && ReadReply.TryRead(reply.Body, out QueryResult result)
+            && NodeFigures.TryDecode(result.Answer.Span, out NodeFigures figures)
             ? figures
             : throw new IOException($"{connection.Address} doesn't tell its figures (status {reply.Status:x}).");
     }
@@ -67,7 +82,13 @@ internal sealed class NodeConnections(IReadOnlyList<NodeAddress> addresses) : IA
                 await DropAsync(node, connection);
             }
 
-            CallConnection opened = await CallConnection.OpenAsync(Options, _network, addresses[node], TimeProvider.System, cancellation);
+            CallConnection opened = await CallConnection.OpenAsync(
+                Options,
+                _network,
+                addresses[node],
+                TimeProvider.System,
+                cancellation
+            );
             Volatile.Write(ref _connections[node], opened);
             return opened;
         }

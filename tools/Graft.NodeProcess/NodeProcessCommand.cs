@@ -14,8 +14,7 @@ internal static class NodeProcessCommand
     private const int Failure = 1;
     private const int BadArguments = 2;
 
-    private const string Usage =
-        """
+    private const string Usage = """
         usage: Graft.NodeProcess --data DIR [options]
 
         Runs one node until SIGTERM, which stops it in order. Prints "ready ADDRESS NODE" once it serves. On an empty directory it
@@ -60,7 +59,9 @@ internal static class NodeProcessCommand
         {
             var machine = new LedgerMachine();
             bool isTaken = false;
-            GraftNode node = await GraftNode.StartAsync(options, () => Interlocked.Exchange(ref isTaken, true) ? new LedgerMachine() : machine);
+            GraftNode node = await GraftNode.StartAsync(options, () =>
+                Interlocked.Exchange(ref isTaken, true) ? new LedgerMachine() : machine
+            );
             machine.Figures = () => new NodeFigures(node.LogFlushes, node.Group().IsLeader);
             await Console.Out.WriteLineAsync($"{Ready} {node.Address} {node.Id}");
             await Console.Out.FlushAsync();
@@ -75,7 +76,8 @@ internal static class NodeProcessCommand
             await Console.Error.WriteLineAsync($"The node can't go on. {await node.Failed}");
             return Failure;
         }
-        catch (Exception refused) when (refused is IOException or ArgumentException or StorageRefusedException or StorageFailedException)
+        catch (Exception refused)
+            when (refused is IOException or ArgumentException or StorageRefusedException or StorageFailedException)
         {
             await Console.Error.WriteLineAsync($"The node didn't start. {refused.Message}");
             return Failure;
@@ -105,7 +107,8 @@ internal static class NodeProcessCommand
             else
             {
                 await Console.Error.WriteLineAsync(
-                    $"Expected \"load CLIENTS BYTES BEFORE SECONDS\" and got \"{line}\".");
+                    $"Expected \"load CLIENTS BYTES BEFORE SECONDS\" and got \"{line}\"."
+                );
             }
         }
 

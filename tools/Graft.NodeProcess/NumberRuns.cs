@@ -13,9 +13,7 @@ internal sealed class NumberRuns
         Repeats = repeats;
     }
 
-    internal NumberRuns()
-    {
-    }
+    internal NumberRuns() { }
 
     /// <summary>The number of duplicates that were added.</summary>
     internal ulong Repeats { get; private set; }
@@ -48,7 +46,8 @@ internal sealed class NumberRuns
         }
     }
 
-    public override string ToString() => $"repeats {Repeats} runs {string.Join(' ', _runs.Select(static run => $"{run.First}-{run.Last}"))}";
+    public override string ToString() =>
+        $"repeats {Repeats} runs {string.Join(' ', _runs.Select(static run => $"{run.First}-{run.Last}"))}";
 
     /// <summary>Parses the output of <see cref="ToString"/>.</summary>
     internal static NumberRuns Parse(string text)
@@ -56,7 +55,11 @@ internal sealed class NumberRuns
         string[] words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         return new NumberRuns([.. words.Skip(3).Select(ReadRun)], Read(words[1]));
 
-        static (ulong First, ulong Last) ReadRun(string run) => (Read(run[..run.IndexOf('-', StringComparison.Ordinal)]), Read(run[(run.IndexOf('-', StringComparison.Ordinal) + 1)..]));
+        static (ulong First, ulong Last) ReadRun(string run) =>
+            (
+                Read(run[..run.IndexOf('-', StringComparison.Ordinal)]),
+                Read(run[(run.IndexOf('-', StringComparison.Ordinal) + 1)..])
+            );
 
         static ulong Read(string number) => ulong.Parse(number, System.Globalization.CultureInfo.InvariantCulture);
     }

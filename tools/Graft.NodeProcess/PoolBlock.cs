@@ -17,7 +17,11 @@ internal static class PoolBlock
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>The node's term before and after the blocking.</returns>
     internal static async Task<(ulong Before, ulong After)> OrderAsync(
-        TextWriter input, TextReader output, int seconds, CancellationToken cancellation)
+        TextWriter input,
+        TextReader output,
+        int seconds,
+        CancellationToken cancellation
+    )
     {
         await input.WriteLineAsync($"{Verb} {seconds}".AsMemory(), cancellation);
         await input.FlushAsync(cancellation);

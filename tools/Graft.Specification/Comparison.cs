@@ -16,13 +16,20 @@ internal static class Comparison
 
         var waivers = new Waivers();
         List<(Result Result, string Reason)> failed =
-            [.. Failures(ours.Values).Select(result => (result, waivers.Find(result)))];
+        [
+            .. Failures(ours.Values).Select(result => (result, waivers.Find(result))),
+        ];
         Dictionary<string, int> passedThere = microsofts.ToDictionary(
-            static each => each.Key, static each => Passed([each.Value]), StringComparer.Ordinal);
-        foreach (IGrouping<string, (Result Result, string Reason)> reason in failed
-            .Where(each => IsOnlyOurs(each.Result.Test))
-            .GroupBy(static each => each.Reason ?? "not waived", StringComparer.Ordinal)
-            .OrderBy(static group => group.Key, StringComparer.Ordinal))
+            static each => each.Key,
+            static each => Passed([each.Value]),
+            StringComparer.Ordinal
+        );
+        foreach (
+            IGrouping<string, (Result Result, string Reason)> reason in failed
+                .Where(each => IsOnlyOurs(each.Result.Test))
+                .GroupBy(static each => each.Reason ?? "not waived", StringComparer.Ordinal)
+                .OrderBy(static group => group.Key, StringComparer.Ordinal)
+        )
         {
             Console.WriteLine($"Fewer cases pass with Graft: {reason.Key}");
             foreach (string test in reason.Select(static each => each.Result.Test).Distinct(StringComparer.Ordinal))
@@ -53,7 +60,9 @@ internal static class Comparison
     }
 
     private static Dictionary<string, List<Result>> Read(IReadOnlySet<string> all, bool ofMicrosofts) =>
-        ResultFile.Read(ofMicrosofts).Where(each => all.Contains(each.Key))
+        ResultFile
+            .Read(ofMicrosofts)
+            .Where(each => all.Contains(each.Key))
             .ToDictionary(static each => each.Key, static each => each.Value, StringComparer.Ordinal);
 
     private static IEnumerable<Result> Failures(IEnumerable<List<Result>> results) =>
@@ -67,6 +76,7 @@ internal static class Comparison
         int classes = results.Keys.Select(static test => test.Split('.')[0]).Distinct(StringComparer.Ordinal).Count();
         int skipped = results.Values.Sum(static each => each.Count(static one => one.Outcome == Outcome.Skipped));
         Console.WriteLine(
-            $"{provider}: {Passed(results.Values)} passed, {failures}, {skipped} left out, in {classes} classes");
+            $"{provider}: {Passed(results.Values)} passed, {failures}, {skipped} left out, in {classes} classes"
+        );
     }
 }

@@ -1,7 +1,6 @@
 using Graft.Specification;
 
-const string Usage =
-    """
+const string Usage = """
     Runs Entity Framework's own tests of a relational provider on Graft.EntityFrameworkCore.
 
       ./specification              all of them, which takes minutes

@@ -16,9 +16,7 @@ internal enum Outcome
 internal sealed record Result(string Test, string Arguments, decimal Seconds, Outcome Outcome, string Message)
 {
     internal Result(ITestResultMessage test, Outcome outcome, string message)
-        : this(NameOf(test.TestCase), ArgumentsOf(test.Test.DisplayName), test.ExecutionTime, outcome, message)
-    {
-    }
+        : this(NameOf(test.TestCase), ArgumentsOf(test.Test.DisplayName), test.ExecutionTime, outcome, message) { }
 
     /// <summary>The stack trace of a failure.</summary>
     internal string Trace { get; init; }

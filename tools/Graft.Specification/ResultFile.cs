@@ -20,13 +20,17 @@ internal sealed class ResultFile : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    internal void Add(Result result) => _file.WriteLine(string.Join(
-        '\t',
-        result.Outcome,
-        result.Test,
-        OneLine(result.Arguments),
-        result.Seconds.ToString(CultureInfo.InvariantCulture),
-        OneLine(result.Message)));
+    internal void Add(Result result) =>
+        _file.WriteLine(
+            string.Join(
+                '\t',
+                result.Outcome,
+                result.Test,
+                OneLine(result.Arguments),
+                result.Seconds.ToString(CultureInfo.InvariantCulture),
+                OneLine(result.Message)
+            )
+        );
 
     /// <summary>Reads each test's results from its latest run, keyed by class and method.</summary>
     internal static Dictionary<string, List<Result>> Read(bool ofMicrosofts)
@@ -47,9 +51,16 @@ internal sealed class ResultFile : IDisposable
                 last[test] = [];
             }
 
-            last[test].Add(new Result(
-                test, arguments, decimal.Parse(seconds, CultureInfo.InvariantCulture), Enum.Parse<Outcome>(outcome),
-                message));
+            last[test]
+                .Add(
+                    new Result(
+                        test,
+                        arguments,
+                        decimal.Parse(seconds, CultureInfo.InvariantCulture),
+                        Enum.Parse<Outcome>(outcome),
+                        message
+                    )
+                );
         }
 
         return last;

@@ -27,7 +27,8 @@ internal sealed class Runner : IMessageSink, ITestFrameworkDiscoveryOptions, ITe
             runner._found.Where(test => wants(Result.NameOf(test))),
             runner,
             runner,
-            runner);
+            runner
+        );
         await tests.RunAsync();
     }
 
@@ -63,10 +64,12 @@ internal sealed class Runner : IMessageSink, ITestFrameworkDiscoveryOptions, ITe
                     _tell(new Result(skipped, Outcome.Skipped, skipped.Reason));
                     break;
                 case ITestFailed failed:
-                    _tell(new Result(failed, Outcome.Failed, ExceptionUtility.CombineMessages(failed))
-                    {
-                        Trace = ExceptionUtility.CombineStackTraces(failed),
-                    });
+                    _tell(
+                        new Result(failed, Outcome.Failed, ExceptionUtility.CombineMessages(failed))
+                        {
+                            Trace = ExceptionUtility.CombineStackTraces(failed),
+                        }
+                    );
                     break;
                 case IFailureInformation other:
                     // For example, a fixture that fails to dispose.

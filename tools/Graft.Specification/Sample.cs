@@ -5,9 +5,20 @@ internal static class Sample
 {
     internal static readonly HashSet<string> Classes =
     [
-        "BySetTests", "CommandInterceptionTests", "ComplexTypesTrackingTests", "DesignTimeTests", "FieldsOnlyLoadTests",
-        "JsonUpdateTests", "MigrationsTests", "NorthwindJoinQueryTests", "NullSemanticsQueryTests",
-        "OptimisticConcurrencyTests", "PrimitiveCollectionsQueryTests", "PropertyValuesTests", "StoreGeneratedTests",
-        "StringTranslationsTests", "TransactionTests",
+        "BySetTests",
+        "CommandInterceptionTests",
+        "ComplexTypesTrackingTests",
+        "DesignTimeTests",
+        "FieldsOnlyLoadTests",
+        "JsonUpdateTests",
+        "MigrationsTests",
+        "NorthwindJoinQueryTests",
+        "NullSemanticsQueryTests",
+        "OptimisticConcurrencyTests",
+        "PrimitiveCollectionsQueryTests",
+        "PropertyValuesTests",
+        "StoreGeneratedTests",
+        "StringTranslationsTests",
+        "TransactionTests",
     ];
 }

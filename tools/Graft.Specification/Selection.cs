@@ -9,9 +9,7 @@ internal sealed class Selection
     private bool _isSample;
     private (int Number, int Count) _part = (1, 1);
 
-    private Selection()
-    {
-    }
+    private Selection() { }
 
     /// <summary>Whether all tests are selected.</summary>
     internal bool IsWhole => !_isSample && _words.Count == 0 && _part.Count == 1;
@@ -53,12 +51,16 @@ internal sealed class Selection
     private bool TakePart(string argument)
     {
         const string Option = "--part=";
-        string[] numbers = argument.StartsWith(Option, StringComparison.Ordinal) ? argument[Option.Length..].Split('/')
+        string[] numbers = argument.StartsWith(Option, StringComparison.Ordinal)
+            ? argument[Option.Length..].Split('/')
             : [];
-        if (numbers is not [var first, var second]
+        if (
+            numbers is not [var first, var second]
             || !int.TryParse(first, CultureInfo.InvariantCulture, out int number)
             || !int.TryParse(second, CultureInfo.InvariantCulture, out int count)
-            || number < 1 || number > count)
+            || number < 1
+            || number > count
+        )
         {
             return false;
         }

@@ -35,7 +35,8 @@ internal sealed class Waivers
     {
         Waiver found = _waivers.Find(waiver =>
             FileSystemName.MatchesSimpleExpression(waiver.Test, failed.Test)
-            && failed.Message.Contains(waiver.Message, StringComparison.Ordinal));
+            && failed.Message.Contains(waiver.Message, StringComparison.Ordinal)
+        );
         if (found is not null)
         {
             found.Uses++;

@@ -5,8 +5,7 @@ namespace Graft.Swarm;
 /// <summary>The parsed and validated command line.</summary>
 internal sealed class Arguments
 {
-    internal const string Usage =
-        """
+    internal const string Usage = """
         usage: ./swarm [-p:PlantedBug=NAME] --layer core|log|node|sqlite|program|input --seeds N [--from S] [--rot] [--seconds SIM] [--jobs J] [--budget SECONDS | --minutes M] [--stop-at-first] [--trace] [--json]
                ./swarm --layer node --shrink --from S [--seconds SIM] [--budget SECONDS]
                ./swarm --kill-table [--layer core|log|node|sqlite|program] [--budget-seeds K] [--budget SECONDS] [--only NAME,...]
@@ -93,7 +92,8 @@ internal sealed class Arguments
             {
                 case "--layer":
                     layer = value;
-                    problem = value is not null ? null
+                    problem = value is not null
+                        ? null
                         : "--layer expects 'core', 'log', 'node', 'sqlite', 'program' or 'input', and nothing came. Write --layer core.";
                     arguments.IsLog = value == "log";
                     arguments.IsNode = value == "node";
@@ -132,7 +132,9 @@ internal sealed class Arguments
                     break;
                 case "--only":
                     arguments.Only = value;
-                    problem = value is null ? "--only expects the name of a planted bug, and nothing came. The names are in the files Planted*.cs below src." : null;
+                    problem = value is null
+                        ? "--only expects the name of a planted bug, and nothing came. The names are in the files Planted*.cs below src."
+                        : null;
                     i++;
                     break;
                 case "--faults":
@@ -158,7 +160,8 @@ internal sealed class Arguments
                     arguments.IsJson = true;
                     break;
                 case ['-', 'p', ':', ..]:
-                    problem = $"'{word}' goes to the build and has to come first, before all other arguments. Write ./swarm {word} --layer core ...";
+                    problem =
+                        $"'{word}' goes to the build and has to come first, before all other arguments. Write ./swarm {word} --layer core ...";
                     break;
                 default:
                     problem = $"No such argument: '{word}'. Leave it out, or see the list below.";
@@ -166,7 +169,8 @@ internal sealed class Arguments
             }
         }
 
-        arguments.Seeds = arguments.Seeds == 0 && !double.IsPositiveInfinity(arguments.Budget) ? int.MaxValue : arguments.Seeds;
+        arguments.Seeds =
+            arguments.Seeds == 0 && !double.IsPositiveInfinity(arguments.Budget) ? int.MaxValue : arguments.Seeds;
         problem ??= arguments.FindContradiction(layer);
         return problem is null ? arguments : null;
     }
@@ -175,7 +179,9 @@ internal sealed class Arguments
     {
         if (IsKillTable)
         {
-            return layer is null or "core" or "log" or "node" or "sqlite" or "program" ? null : $"--kill-table expects the layer 'core', 'log', 'node', 'sqlite' or 'program', and '{layer}' came. Write --layer core.";
+            return layer is null or "core" or "log" or "node" or "sqlite" or "program"
+                ? null
+                : $"--kill-table expects the layer 'core', 'log', 'node', 'sqlite' or 'program', and '{layer}' came. Write --layer core.";
         }
 
         if ((IsShrinking || Faults is not null) && layer != "node")
@@ -185,11 +191,14 @@ internal sealed class Arguments
 
         return layer switch
         {
-            null => "--layer is missing. Write --layer core, --layer log, --layer node, --layer sqlite, --layer program or --layer input.",
+            null =>
+                "--layer is missing. Write --layer core, --layer log, --layer node, --layer sqlite, --layer program or --layer input.",
             not ("core" or "log" or "node" or "sqlite" or "program" or "input") =>
                 "--layer expects 'core', 'log', 'node', 'sqlite', 'program' or 'input', and "
-                + $"'{layer}' came. Write --layer core.",
-            _ => Seeds == 0 && !IsShrinking ? "--seeds is missing. Say how many seeds to run, for example --seeds 100, or for how long: --minutes 10." : null,
+                    + $"'{layer}' came. Write --layer core.",
+            _ => Seeds == 0 && !IsShrinking
+                ? "--seeds is missing. Say how many seeds to run, for example --seeds 100, or for how long: --minutes 10."
+                : null,
         };
     }
 
@@ -207,18 +216,26 @@ internal sealed class Arguments
             numbers.Add(number);
         }
 
-        problem = numbers.Count == 0 ? $"{word} expects numbers of faults, parted by commas, and {(value is null ? "nothing" : $"'{value}'")} came. --shrink prints them." : problem;
+        problem =
+            numbers.Count == 0
+                ? $"{word} expects numbers of faults, parted by commas, and {(value is null ? "nothing" : $"'{value}'")} came. --shrink prints them."
+                : problem;
         return numbers;
     }
 
     private static ulong Number(string word, string? value, ulong low, ulong high, ref string? problem)
     {
-        if (ulong.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number) && number >= low && number <= high)
+        if (
+            ulong.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
+            && number >= low
+            && number <= high
+        )
         {
             return number;
         }
 
-        problem = $"{word} expects a whole number from {low} to {high}, and {(value is null ? "nothing" : $"'{value}'")} came. Give one.";
+        problem =
+            $"{word} expects a whole number from {low} to {high}, and {(value is null ? "nothing" : $"'{value}'")} came. Give one.";
         return low;
     }
 }

@@ -30,21 +30,27 @@ internal sealed class CoreLayer(int simulatedSeconds) : SeedLayer
         return new SeedOutcome(seed, report.Options, report.Digest, report.Failure, report.Where, () => Count(report));
     }
 
-    internal override string ReplayCommand(ulong seed) => ReplayCommand("core", PlantedBug.Property, seed, simulatedSeconds);
+    internal override string ReplayCommand(ulong seed) =>
+        ReplayCommand("core", PlantedBug.Property, seed, simulatedSeconds);
 
     internal static string ReplayCommand(string layer, string property, ulong seed, int seconds) =>
         $"./swarm {property}--layer {layer} --seeds 1 --from {seed}{(seconds == 30 ? "" : $" --seconds {seconds}")} --trace";
 
-    internal static string Format(TimeSpan simulated) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{(long)simulated.TotalHours}:{simulated.Minutes:00}:{simulated.Seconds:00}");
+    internal static string Format(TimeSpan simulated) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{(long)simulated.TotalHours}:{simulated.Minutes:00}:{simulated.Seconds:00}"
+        );
 
     internal override void PrintSums(long seeds, double seconds)
     {
         PrintTally(seeds);
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{_acknowledged} writes acknowledged, {_readsServed} reads served; {seconds:0.0} s, {EventsPerProcessorSecond / 1000:0} thousand events per second of processor time"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{_acknowledged} writes acknowledged, {_readsServed} reads served; {seconds:0.0} s, {EventsPerProcessorSecond / 1000:0} thousand events per second of processor time"
+            )
+        );
     }
 
     internal override Dictionary<string, object> Summarize(ulong from, long seeds, double seconds, object failures) =>
@@ -59,8 +65,10 @@ internal sealed class CoreLayer(int simulatedSeconds) : SeedLayer
             ["acknowledged"] = _acknowledged,
             ["readsServed"] = _readsServed,
             ["failures"] = failures,
-            ["faults"] = Enum.GetValues<FaultKind>().ToDictionary(kind => kind.ToString(), kind => _tally[kind], StringComparer.Ordinal),
-            ["probes"] = Enum.GetValues<Probe>().ToDictionary(probe => probe.ToString(), probe => _tally[probe], StringComparer.Ordinal),
+            ["faults"] = Enum.GetValues<FaultKind>()
+                .ToDictionary(kind => kind.ToString(), kind => _tally[kind], StringComparer.Ordinal),
+            ["probes"] = Enum.GetValues<Probe>()
+                .ToDictionary(probe => probe.ToString(), probe => _tally[probe], StringComparer.Ordinal),
         };
 
     private void Count(SeedReport report)
@@ -74,8 +82,15 @@ internal sealed class CoreLayer(int simulatedSeconds) : SeedLayer
 
     private void PrintTally(long seeds)
     {
-        Console.WriteLine(Columns.Wrap("faults:", Enum.GetValues<FaultKind>().Select(kind => $"{kind} {_tally[kind]}")));
-        Console.WriteLine(Columns.Wrap("probes:", Enum.GetValues<Probe>().Where(probe => _tally[probe] > 0).Select(probe => $"{probe} {_tally[probe]}")));
+        Console.WriteLine(
+            Columns.Wrap("faults:", Enum.GetValues<FaultKind>().Select(kind => $"{kind} {_tally[kind]}"))
+        );
+        Console.WriteLine(
+            Columns.Wrap(
+                "probes:",
+                Enum.GetValues<Probe>().Where(probe => _tally[probe] > 0).Select(probe => $"{probe} {_tally[probe]}")
+            )
+        );
         Probe[] unhit = [.. Enum.GetValues<Probe>().Where(probe => _tally[probe] == 0)];
         if (unhit.Length > 0)
         {

@@ -16,7 +16,8 @@ internal sealed class FaultShrinker(Arguments arguments)
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private int _runs;
 
-    private bool IsInTime => _clock.Elapsed.TotalSeconds < (double.IsInfinity(arguments.Budget) ? 300 : arguments.Budget);
+    private bool IsInTime =>
+        _clock.Elapsed.TotalSeconds < (double.IsInfinity(arguments.Budget) ? 300 : arguments.Budget);
 
     internal int Run()
     {
@@ -31,7 +32,7 @@ internal sealed class FaultShrinker(Arguments arguments)
         List<int> kept = [.. arguments.Faults ?? Enumerable.Range(1, whole.FaultsDrawn)];
         int before = kept.Count;
         int size = Math.Max(1, before / 2);
-        for (bool isDone = kept.Count == 0; !isDone && IsInTime;)
+        for (bool isDone = kept.Count == 0; !isDone && IsInTime; )
         {
             bool isLess = TryWithout(ref kept, size, rule);
             isDone = size == 1 && !isLess;
@@ -40,17 +41,24 @@ internal sealed class FaultShrinker(Arguments arguments)
 
         var lines = new List<string>();
         NodeSeedReport last = Simulate(kept, lines.Add);
-        Console.WriteLine($"seed {arguments.From} needs {kept.Count} of {before} faults, found in {_runs} runs: {last.Failure}");
-        lines.Where(static line => line.Contains(" fault ", StringComparison.Ordinal)).ToList().ForEach(Console.WriteLine);
+        Console.WriteLine(
+            $"seed {arguments.From} needs {kept.Count} of {before} faults, found in {_runs} runs: {last.Failure}"
+        );
+        lines
+            .Where(static line => line.Contains(" fault ", StringComparison.Ordinal))
+            .ToList()
+            .ForEach(Console.WriteLine);
         string faults = kept.Count == 0 ? "0" : string.Join(',', kept);
-        Console.WriteLine($"  replay: ./swarm {PlantedBug.Property}--layer node --seeds 1 --from {arguments.From} --seconds {arguments.Seconds} --faults {faults} --trace");
+        Console.WriteLine(
+            $"  replay: ./swarm {PlantedBug.Property}--layer node --seeds 1 --from {arguments.From} --seconds {arguments.Seconds} --faults {faults} --trace"
+        );
         return 1;
     }
 
     private bool TryWithout(ref List<int> kept, int size, string rule)
     {
         bool isLess = false;
-        for (int at = 0; at < kept.Count && IsInTime;)
+        for (int at = 0; at < kept.Count && IsInTime; )
         {
             List<int> fewer = [.. kept[..at], .. kept[Math.Min(kept.Count, at + size)..]];
             if (Simulate(fewer, null).Failure is { } failure && KillTable.Shorten(failure) == rule)
@@ -69,6 +77,14 @@ internal sealed class FaultShrinker(Arguments arguments)
     private NodeSeedReport Simulate(IEnumerable<int>? faults, Action<string>? trace)
     {
         _runs++;
-        return NodeWorld.Run(arguments.From, new NodeRunSettings { Seconds = arguments.Seconds, Faults = faults?.ToHashSet(), Trace = trace });
+        return NodeWorld.Run(
+            arguments.From,
+            new NodeRunSettings
+            {
+                Seconds = arguments.Seconds,
+                Faults = faults?.ToHashSet(),
+                Trace = trace,
+            }
+        );
     }
 }

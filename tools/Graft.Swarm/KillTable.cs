@@ -33,7 +33,8 @@ internal sealed partial class KillTable
         if (root is null)
         {
             Console.Error.WriteLine(
-                $"--kill-table builds the layer anew, and {AppContext.BaseDirectory} isn't inside a source tree (no Graft.slnx above it). Run ./swarm from a clone.");
+                $"--kill-table builds the layer anew, and {AppContext.BaseDirectory} isn't inside a source tree (no Graft.slnx above it). Run ./swarm from a clone."
+            );
             return 2;
         }
 
@@ -45,7 +46,9 @@ internal sealed partial class KillTable
             string? unknown = Array.Find(wanted, name => !Array.Exists(bugs, bug => bug.Name == name));
             if (unknown is not null)
             {
-                Console.Error.WriteLine($"--only expects planted bugs, and '{unknown}' is none. The names are in {string.Join(", ", lists)}.");
+                Console.Error.WriteLine(
+                    $"--only expects planted bugs, and '{unknown}' is none. The names are in {string.Join(", ", lists)}."
+                );
                 return 2;
             }
 
@@ -89,7 +92,9 @@ internal sealed partial class KillTable
                 lock (rows)
                 {
                     rows[i] = row;
-                    Console.Error.WriteLine($"{rows.Count(static each => each is not null)}/{bugs.Length} {bugs[i].Name}: {(row.IsFound ? "found" : "not found")}");
+                    Console.Error.WriteLine(
+                        $"{rows.Count(static each => each is not null)}/{bugs.Length} {bugs[i].Name}: {(row.IsFound ? "found" : "not found")}"
+                    );
                     for (; printed < rows.Length && rows[printed] is { } first; printed++)
                     {
                         Console.WriteLine(first.Text);
@@ -114,8 +119,19 @@ internal sealed partial class KillTable
     {
         using Process build = Start(
             "build",
-            "build", Path.Combine(_root, "tools", "Graft.Swarm"), "--configuration", "Release", "--artifacts-path", _artifacts, "--verbosity", "quiet",
-            "-p:PlantedBug=any", "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false", "-p:GenerateDocumentationFile=false");
+            "build",
+            Path.Combine(_root, "tools", "Graft.Swarm"),
+            "--configuration",
+            "Release",
+            "--artifacts-path",
+            _artifacts,
+            "--verbosity",
+            "quiet",
+            "-p:PlantedBug=any",
+            "-p:RunAnalyzers=false",
+            "-p:EnforceCodeStyleInBuild=false",
+            "-p:GenerateDocumentationFile=false"
+        );
         string output = build.StandardOutput.ReadToEnd();
         build.WaitForExit();
         if (build.ExitCode != 0)
@@ -133,12 +149,29 @@ internal sealed partial class KillTable
 
         // Time budgets depend on the machine. With a seed budget, omit the default time budget so that results are the
         // same everywhere.
-        string[] budget = !double.IsInfinity(_arguments.Budget) ? ["--budget", Text(_arguments.Budget)] : _arguments.BudgetSeeds is null ? ["--budget", "60"] : [];
+        string[] budget =
+            !double.IsInfinity(_arguments.Budget) ? ["--budget", Text(_arguments.Budget)]
+            : _arguments.BudgetSeeds is null ? ["--budget", "60"]
+            : [];
         using Process hunt = Start(
             bug.Name,
-            ["exec", "--runtimeconfig", configuration, $"{Program}.dll", .. World(),
-                "--seeds", Text(_arguments.BudgetSeeds ?? 2000), "--from", Text(_arguments.From),
-                "--jobs", Text(jobs), .. budget, "--stop-at-first", "--json"]);
+            [
+                "exec",
+                "--runtimeconfig",
+                configuration,
+                $"{Program}.dll",
+                .. World(),
+                "--seeds",
+                Text(_arguments.BudgetSeeds ?? 2000),
+                "--from",
+                Text(_arguments.From),
+                "--jobs",
+                Text(jobs),
+                .. budget,
+                "--stop-at-first",
+                "--json",
+            ]
+        );
         string output = hunt.StandardOutput.ReadToEnd();
         hunt.WaitForExit();
         string? summary = output.Split('\n').LastOrDefault(line => line.StartsWith('{'));
@@ -148,20 +181,29 @@ internal sealed partial class KillTable
         }
 
         using var json = JsonDocument.Parse(summary);
-        string seconds = json.RootElement.GetProperty("seconds").GetDouble().ToString("0.0", CultureInfo.InvariantCulture);
+        string seconds = json
+            .RootElement.GetProperty("seconds")
+            .GetDouble()
+            .ToString("0.0", CultureInfo.InvariantCulture);
         JsonElement[] failures = [.. json.RootElement.GetProperty("failures").EnumerateArray()];
         bool isFound = failures.Length > 0;
 
         // All lower seeds started earlier and have finished, so the lowest failing seed doesn't depend on the thread
         // count.
-        JsonElement first = isFound ? failures.MinBy(static failure => failure.GetProperty("seed").GetUInt64()) : default;
-        string seeds = isFound ? Text(first.GetProperty("seed").GetUInt64() - _arguments.From + 1) : json.RootElement.GetProperty("seeds").GetRawText();
+        JsonElement first = isFound
+            ? failures.MinBy(static failure => failure.GetProperty("seed").GetUInt64())
+            : default;
+        string seeds = isFound
+            ? Text(first.GetProperty("seed").GetUInt64() - _arguments.From + 1)
+            : json.RootElement.GetProperty("seeds").GetRawText();
         if (isFound && first.GetProperty("seed").GetRawText() is var seed && !PassesWithout(bug, seed))
         {
             return ($"| {bug.Name} | {bug.Exhibit} | - | - | **seed {seed} fails without the bug too** |", false);
         }
 
-        string verdict = isFound ? $"{Shorten(first.GetProperty("failure").GetString()!)} (seed {first.GetProperty("seed").GetRawText()})" : "**survived**";
+        string verdict = isFound
+            ? $"{Shorten(first.GetProperty("failure").GetString()!)} (seed {first.GetProperty("seed").GetRawText()})"
+            : "**survived**";
         return ($"| {bug.Name} | {bug.Exhibit} | {seeds} | {seconds} | {verdict} |", isFound);
     }
 
@@ -169,8 +211,10 @@ internal sealed partial class KillTable
     // that seed.
     private bool PassesWithout(Bug bug, string seed)
     {
-        using Process run =
-            Start($"without {bug.Name}", [$"{Program}.dll", .. World(), "--seeds", "1", "--from", seed]);
+        using Process run = Start(
+            $"without {bug.Name}",
+            [$"{Program}.dll", .. World(), "--seeds", "1", "--from", seed]
+        );
         run.StandardOutput.ReadToEnd();
         run.WaitForExit();
         return run.ExitCode == 0;
@@ -180,10 +224,12 @@ internal sealed partial class KillTable
     private string[] World()
     {
         string[] rot = _arguments.AllowsRot ? ["--rot"] : [];
-        string layer = _arguments.IsLog ? "log"
+        string layer =
+            _arguments.IsLog ? "log"
             : _arguments.IsNode ? "node"
             : _arguments.IsSqlite ? "sqlite"
-            : _arguments.IsProgram ? "program" : "core";
+            : _arguments.IsProgram ? "program"
+            : "core";
         return [.. rot, "--layer", layer, "--seconds", Text(_arguments.Seconds)];
     }
 
@@ -205,7 +251,9 @@ internal sealed partial class KillTable
     {
         string line = failure.Split('\n')[0];
         const string Broken = "not so: ";
-        int values = line.StartsWith(Broken, StringComparison.Ordinal) ? line.IndexOf(": ", Broken.Length, StringComparison.Ordinal) : -1;
+        int values = line.StartsWith(Broken, StringComparison.Ordinal)
+            ? line.IndexOf(": ", Broken.Length, StringComparison.Ordinal)
+            : -1;
         values = values > 0 ? values : line.IndexOf(" (", StringComparison.Ordinal);
         line = values > 0 ? line[..values] : line;
         return line.Replace("|", "\\|", StringComparison.Ordinal);
@@ -214,14 +262,20 @@ internal sealed partial class KillTable
     // Several processes run at once, so prefix their progress output with a name.
     private static Process Start(string name, params ReadOnlySpan<string> arguments)
     {
-        var start = new ProcessStartInfo("dotnet") { RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false };
+        var start = new ProcessStartInfo("dotnet")
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            UseShellExecute = false,
+        };
         foreach (string argument in arguments)
         {
             start.ArgumentList.Add(argument);
         }
 
         Process started = Process.Start(start) ?? throw new InvalidOperationException("dotnet didn't start.");
-        started.ErrorDataReceived += (_, said) => Console.Error.Write(said.Data is { } line ? $"{name}: {line}{Environment.NewLine}" : "");
+        started.ErrorDataReceived += (_, said) =>
+            Console.Error.Write(said.Data is { } line ? $"{name}: {line}{Environment.NewLine}" : "");
         started.BeginErrorReadLine();
         return started;
     }
@@ -229,7 +283,13 @@ internal sealed partial class KillTable
     private static string[] Lists(Arguments arguments) =>
         arguments.IsLog ? ["src/Graft.Storage/Planted.cs"]
         : arguments.IsNode
-            ? ["src/Graft/Planted.cs", "src/Graft.Network/Planted.cs", "src/Graft.Client/Planted.cs", "src/Graft.Storage/Planted.Snapshots.cs"]
+            ?
+            [
+                "src/Graft/Planted.cs",
+                "src/Graft.Network/Planted.cs",
+                "src/Graft.Client/Planted.cs",
+                "src/Graft.Storage/Planted.Snapshots.cs",
+            ]
         : arguments.IsSqlite ? ["src/Graft.Sqlite/Planted.cs"]
         : arguments.IsProgram ? ["src/Graft.Supervisor/Planted.cs"]
         : ["src/Graft.Consensus/Planted.cs"];
@@ -248,14 +308,18 @@ internal sealed partial class KillTable
     }
 
     private static Bug[] ReadBugs(string root, string list) =>
-    [
-        .. from line in File.ReadLines(Path.Combine(root, list))
-           let match = Declaration().Match(line)
-           where match.Success
-           select new Bug(list.Split('/')[1], match.Groups["name"].Value, match.Groups["exhibit"].Value.Trim()),
-    ];
+        [
+            .. from line in File.ReadLines(Path.Combine(root, list))
+            let match = Declaration().Match(line)
+            where match.Success
+            select new Bug(list.Split('/')[1], match.Groups["name"].Value, match.Groups["exhibit"].Value.Trim()),
+        ];
 
-    [GeneratedRegex("""const bool (?<name>\w+) = Id == nameof\(\w+\);\s*(//\s*(?<exhibit>.*))?""", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(
+        """const bool (?<name>\w+) = Id == nameof\(\w+\);\s*(//\s*(?<exhibit>.*))?""",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex Declaration();
 
     /// <summary>One entry in a project's list of planted bugs.</summary>

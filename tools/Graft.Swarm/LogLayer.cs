@@ -23,7 +23,15 @@ internal sealed class LogLayer(bool allowsRot) : SeedLayer
 
     internal override SeedOutcome Simulate(ulong seed, Action<string>? trace)
     {
-        LogSeedReport report = LogWorld.Run(seed, new LogRunSettings { AllowsRot = allowsRot, AllowsFalseWrites = allowsRot, Trace = trace });
+        LogSeedReport report = LogWorld.Run(
+            seed,
+            new LogRunSettings
+            {
+                AllowsRot = allowsRot,
+                AllowsFalseWrites = allowsRot,
+                Trace = trace,
+            }
+        );
         return new SeedOutcome(seed, report.Options, report.Digest, report.Failure, report.Where, () => Count(report));
     }
 
@@ -31,9 +39,12 @@ internal sealed class LogLayer(bool allowsRot) : SeedLayer
         $"./swarm {PlantedBug.Property}--layer log --seeds 1 --from {seed}{(allowsRot ? " --rot" : "")} --trace";
 
     internal override void PrintSums(long seeds, double seconds) =>
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{_steps} steps, {_acknowledged} writes acknowledged, {_damages} damages, {_losses} losses reported; {seconds:0.0} s"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{_steps} steps, {_acknowledged} writes acknowledged, {_damages} damages, {_losses} losses reported; {seconds:0.0} s"
+            )
+        );
 
     internal override Dictionary<string, object> Summarize(ulong from, long seeds, double seconds, object failures) =>
         new(StringComparer.Ordinal)

@@ -11,7 +11,11 @@ namespace Graft.Swarm;
 /// </param>
 /// <param name="faults">The numbers of the faults to inject; null for all.</param>
 internal sealed class NodeLayer(
-    string name, int simulatedSeconds, Func<ulong, Subject?> makeSubject, IReadOnlySet<int>? faults = null) : SeedLayer
+    string name,
+    int simulatedSeconds,
+    Func<ulong, Subject?> makeSubject,
+    IReadOnlySet<int>? faults = null
+) : SeedLayer
 {
     // Every third seed uses interactive transactions.
     private const int TransactionsEach = 3;
@@ -36,13 +40,16 @@ internal sealed class NodeLayer(
 
     internal override SeedOutcome Simulate(ulong seed, Action<string>? trace)
     {
-        NodeSeedReport report = NodeWorld.Run(seed, new NodeRunSettings
-        {
-            Seconds = simulatedSeconds,
-            Faults = faults,
-            Trace = trace,
-            Subject = makeSubject(seed),
-        });
+        NodeSeedReport report = NodeWorld.Run(
+            seed,
+            new NodeRunSettings
+            {
+                Seconds = simulatedSeconds,
+                Faults = faults,
+                Trace = trace,
+                Subject = makeSubject(seed),
+            }
+        );
         return new SeedOutcome(seed, report.Options, report.Digest, report.Failure, report.Where, () => Count(report));
     }
 
@@ -61,11 +68,17 @@ internal sealed class NodeLayer(
         string[] unhit = [.. Enum.GetNames<NodeMark>().Where(mark => !_marks.ContainsKey(mark))];
         if (unhit.Length > 0)
         {
-            Console.WriteLine(Columns.Wrap($"never hit{(seeds < 100 ? " (in so short a run that means little)" : "")}:", unhit));
+            Console.WriteLine(
+                Columns.Wrap($"never hit{(seeds < 100 ? " (in so short a run that means little)" : "")}:", unhit)
+            );
         }
 
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"{_acknowledged} writes acknowledged, {_readsServed} reads served; {seconds:0.0} s"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{_acknowledged} writes acknowledged, {_readsServed} reads served; {seconds:0.0} s"
+            )
+        );
     }
 
     internal override Dictionary<string, object> Summarize(ulong from, long seeds, double seconds, object failures) =>

@@ -17,8 +17,12 @@ internal static class PlantedBug
 {
     private static readonly (string Id, string[] Names)[] Lists =
     [
-        ReadList(typeof(RaftCore).Assembly), ReadList(typeof(WriteAheadLog).Assembly), ReadList(typeof(Endpoint).Assembly),
-        ReadList(typeof(GraftNode).Assembly), ReadList(typeof(GraftClient).Assembly), ReadList(typeof(SqliteStateMachine).Assembly),
+        ReadList(typeof(RaftCore).Assembly),
+        ReadList(typeof(WriteAheadLog).Assembly),
+        ReadList(typeof(Endpoint).Assembly),
+        ReadList(typeof(GraftNode).Assembly),
+        ReadList(typeof(GraftClient).Assembly),
+        ReadList(typeof(SqliteStateMachine).Assembly),
         ReadList(typeof(DatabaseGuard).Assembly),
     ];
 
@@ -38,7 +42,8 @@ internal static class PlantedBug
         if (FindUnknown(Lists) is { } unknown)
         {
             Console.Error.WriteLine(
-                $"'{unknown}' is no planted bug, so this build has none. The names are in the files Planted*.cs below src.");
+                $"'{unknown}' is no planted bug, so this build has none. The names are in the files Planted*.cs below src."
+            );
             return false;
         }
 
@@ -59,7 +64,11 @@ internal static class PlantedBug
     // A name is unknown only if it is on no list: the build passes the same name to every project, and only one
     // declares it.
     internal static string? FindUnknown((string Id, string[] Names)[] lists) =>
-        Array.Find(lists, list => list.Id != "" && !Array.Exists(lists, other => other.Names.Contains(list.Id, StringComparer.Ordinal))).Id;
+        Array
+            .Find(lists, list =>
+                list.Id != "" && !Array.Exists(lists, other => other.Names.Contains(list.Id, StringComparer.Ordinal))
+            )
+            .Id;
 
     /// <summary>Reads the project's <c>Planted</c> class by reflection, so that it can stay internal.</summary>
     internal static (string Id, string[] Names) ReadList(Assembly assembly)
@@ -68,7 +77,16 @@ internal static class PlantedBug
         Type planted = assembly.GetType($"{assembly.GetName().Name}.Planted", throwOnError: true)!;
 
         // Id is a constant, except in the build that contains all bugs, where it is a property.
-        object id = planted.GetField("Id", Hidden)?.GetRawConstantValue() ?? planted.GetProperty("Id", Hidden)!.GetValue(null)!;
-        return ((string)id, [.. planted.GetFields(Hidden).Where(static field => field.FieldType == typeof(bool)).Select(static field => field.Name)]);
+        object id = planted.GetField("Id", Hidden)?.GetRawConstantValue()
+            ?? planted.GetProperty("Id", Hidden)!.GetValue(null)!;
+        return (
+            (string)id,
+            [
+                .. planted
+                    .GetFields(Hidden)
+                    .Where(static field => field.FieldType == typeof(bool))
+                    .Select(static field => field.Name),
+            ]
+        );
     }
 }

@@ -21,4 +21,6 @@ if (!arguments.IsKillTable && !PlantedBug.Announce())
     return 2;
 }
 
-return arguments.IsKillTable ? KillTable.Run(arguments) : arguments.IsShrinking ? new FaultShrinker(arguments).Run() : SeedRun.Run(arguments);
+return arguments.IsKillTable ? KillTable.Run(arguments)
+    : arguments.IsShrinking ? new FaultShrinker(arguments).Run()
+    : SeedRun.Run(arguments);

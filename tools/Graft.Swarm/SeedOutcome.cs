@@ -9,4 +9,11 @@ namespace Graft.Swarm;
 /// <param name="Count">
 /// Adds the seed to its layer's totals. Called by one thread at a time, and not called for a repeated run.
 /// </param>
-internal sealed record SeedOutcome(ulong Seed, string Options, ulong Digest, string? Failure, string? Where, Action Count);
+internal sealed record SeedOutcome(
+    ulong Seed,
+    string Options,
+    ulong Digest,
+    string? Failure,
+    string? Where,
+    Action Count
+);

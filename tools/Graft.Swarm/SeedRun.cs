@@ -23,7 +23,8 @@ internal sealed class SeedRun
     private SeedRun(Arguments arguments)
     {
         _arguments = arguments;
-        _layer = arguments.IsLog ? new LogLayer(arguments.AllowsRot)
+        _layer =
+            arguments.IsLog ? new LogLayer(arguments.AllowsRot)
             : arguments.IsInput ? new InputLayer()
             : arguments.IsNode ? new NodeLayer("node", arguments.Seconds, static _ => null, arguments.Faults)
             : arguments.IsSqlite ? new NodeLayer("sqlite", arguments.Seconds, NodeLayer.MakeDatabase)
@@ -82,7 +83,10 @@ internal sealed class SeedRun
         lock (_lock)
         {
             seed = _next;
-            bool isLeft = !_isStopping && _next - _arguments.From < (ulong)_arguments.Seeds && _clock.Elapsed.TotalSeconds < _arguments.Budget;
+            bool isLeft =
+                !_isStopping
+                && _next - _arguments.From < (ulong)_arguments.Seeds
+                && _clock.Elapsed.TotalSeconds < _arguments.Budget;
             _next += isLeft ? 1UL : 0;
             return isLeft;
         }
@@ -113,7 +117,9 @@ internal sealed class SeedRun
 
             if (again.Digest != outcome.Digest)
             {
-                Console.WriteLine("  The second run of this seed went otherwise: the simulation isn't deterministic. Look for that first.");
+                Console.WriteLine(
+                    "  The second run of this seed went otherwise: the simulation isn't deterministic. Look for that first."
+                );
             }
         }
 
@@ -124,9 +130,12 @@ internal sealed class SeedRun
     {
         lock (_lock)
         {
-            Console.Error.WriteLine(string.Create(
-                CultureInfo.InvariantCulture,
-                $"{seconds,6:0} s  {_done}{(_arguments.Seeds == int.MaxValue ? "" : $"/{_arguments.Seeds}")} seeds  {_done / seconds:0.0} seeds/s  {_layer.Events / seconds / 1000:0} thousand {_layer.EventName}/s  {_failures.Count} failed"));
+            Console.Error.WriteLine(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{seconds, 6:0} s  {_done}{(_arguments.Seeds == int.MaxValue ? "" : $"/{_arguments.Seeds}")} seeds  {_done / seconds:0.0} seeds/s  {_layer.Events / seconds / 1000:0} thousand {_layer.EventName}/s  {_failures.Count} failed"
+                )
+            );
         }
     }
 
@@ -140,12 +149,20 @@ internal sealed class SeedRun
 
         if (_arguments.IsJson)
         {
-            var failures = _failures.ConvertAll(failure => new { seed = failure.Seed, failure = failure.Failure, options = failure.Options });
+            var failures = _failures.ConvertAll(failure => new
+            {
+                seed = failure.Seed,
+                failure = failure.Failure,
+                options = failure.Options,
+            });
             Console.WriteLine(JsonSerializer.Serialize(_layer.Summarize(_arguments.From, _done, seconds, failures)));
         }
 
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"seeds {_done}, events {_layer.Events}, simulated {_layer.Simulated}, failures {_failures.Count}"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"seeds {_done}, events {_layer.Events}, simulated {_layer.Simulated}, failures {_failures.Count}"
+            )
+        );
     }
 }

@@ -33,8 +33,12 @@ internal sealed class BaseDownload(IArchiveStore store, BaseName name, int parts
 
             if (_next == parts)
             {
-                return _read == length ? 0 : throw ArchiveException.Damaged(
-                    name.ToString(), $"its parts have {_read} bytes, and the snapshot has {length}.");
+                return _read == length
+                    ? 0
+                    : throw ArchiveException.Damaged(
+                        name.ToString(),
+                        $"its parts have {_read} bytes, and the snapshot has {length}."
+                    );
             }
 
             _part?.Dispose();

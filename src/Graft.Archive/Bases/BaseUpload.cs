@@ -13,7 +13,13 @@ namespace Graft.Archive;
 /// <param name="read">Reads the file.</param>
 /// <param name="partBytes">The number of file bytes in each part except the last.</param>
 internal sealed class BaseUpload(
-    IArchiveStore store, BaseName name, ArchiveKeys keys, long length, BaseUpload.ReadRange read, int partBytes)
+    IArchiveStore store,
+    BaseName name,
+    ArchiveKeys keys,
+    long length,
+    BaseUpload.ReadRange read,
+    int partBytes
+)
 {
     private const int PartBytesDefault = 16 * 1024 * 1024;
 
@@ -24,9 +30,7 @@ internal sealed class BaseUpload(
 
     /// <summary>Uploads a snapshot file exactly as it is stored on disk.</summary>
     internal BaseUpload(IArchiveStore store, BaseName name, ArchiveKeys keys, SnapshotReader snapshot)
-        : this(store, name, keys, snapshot.FileBytes, snapshot.ReadRaw, PartBytesDefault)
-    {
-    }
+        : this(store, name, keys, snapshot.FileBytes, snapshot.ReadRaw, PartBytesDefault) { }
 
     /// <summary>Reads from a file at an offset.</summary>
     /// <returns>The number of bytes read, which is zero only at the end of the file.</returns>
@@ -57,7 +61,9 @@ internal sealed class BaseUpload(
         if (await store.PutAsync(_part.ToString(), _content, cancellation) == PutOutcome.Other)
         {
             throw new ArchiveException(
-                ArchiveError.Failed, $"{store.Location} has another object {_part} already. Begin a new upload.")
+                ArchiveError.Failed,
+                $"{store.Location} has another object {_part} already. Begin a new upload."
+            )
             {
                 Object = _part.ToString(),
             };
@@ -73,7 +79,7 @@ internal sealed class BaseUpload(
     {
         using var writer = new ObjectWriter(part, keys);
         long end = part.BytesOfAll ?? Sent + partBytes;
-        for (long at = Sent; at < end;)
+        for (long at = Sent; at < end; )
         {
             int count = read(at, _piece.AsSpan(0, (int)Math.Min(_piece.Length, end - at)));
             if (count == 0)

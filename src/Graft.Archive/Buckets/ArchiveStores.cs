@@ -7,10 +7,11 @@ internal static class ArchiveStores
     /// <param name="url">The archive's location.</param>
     /// <param name="time">The clock.</param>
     /// <exception cref="ArchiveException">A bucket URL has no region.</exception>
-    internal static IArchiveStore Open(ArchiveUrl url, TimeProvider time) => url switch
-    {
-        FolderUrl folder => new FolderStore(folder.Path, time),
-        BucketUrl bucket => new BucketStore(bucket, Environment.GetEnvironmentVariable, time),
-        _ => throw new ArgumentException($"{url} has no store.", nameof(url)),
-    };
+    internal static IArchiveStore Open(ArchiveUrl url, TimeProvider time) =>
+        url switch
+        {
+            FolderUrl folder => new FolderStore(folder.Path, time),
+            BucketUrl bucket => new BucketStore(bucket, Environment.GetEnvironmentVariable, time),
+            _ => throw new ArgumentException($"{url} has no store.", nameof(url)),
+        };
 }

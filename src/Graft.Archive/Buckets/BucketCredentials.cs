@@ -57,9 +57,11 @@ internal sealed class BucketCredentials(string? file, Func<string, string?> envi
         Func<string, string?> find = file is null ? environment : ReadFile(file).GetValueOrDefault;
         return (find(KeyId), find(Secret)) is ({ Length: > 0 } id, { Length: > 0 } secret)
             ? new ImmutableCredentials(id, secret, find(Token) is { Length: > 0 } token ? token : null)
-            : throw Missing(file is null
-                ? $"Set {KeyId} and {Secret} for the process of Graft, or name a file: credentials=PATH."
-                : $"Write two lines into {file}: aws_access_key_id=… and aws_secret_access_key=….");
+            : throw Missing(
+                file is null
+                    ? $"Set {KeyId} and {Secret} for the process of Graft, or name a file: credentials=PATH."
+                    : $"Write two lines into {file}: aws_access_key_id=… and aws_secret_access_key=…."
+            );
     }
 
     // The format of ~/.aws/credentials. With several profiles, only the lines before the first profile or under

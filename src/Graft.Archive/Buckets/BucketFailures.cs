@@ -11,15 +11,30 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
     private static readonly string[] Wrong = ["InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidSecurity"];
 
     private static readonly string[] Expired =
-        ["ExpiredToken", "ExpiredTokenException", "InvalidToken", "TokenRefreshRequired", "RequestExpired"];
+    [
+        "ExpiredToken",
+        "ExpiredTokenException",
+        "InvalidToken",
+        "TokenRefreshRequired",
+        "RequestExpired",
+    ];
 
     private static readonly string[] Busy = ["SlowDown", "RequestTimeout", "ServiceUnavailable", "TooManyRequests"];
 
     private static readonly string[] QuotaCodes =
-        ["QuotaExceeded", "InsufficientStorage", "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded"];
+    [
+        "QuotaExceeded",
+        "InsufficientStorage",
+        "XMinioStorageFull",
+        "XMinioAdminBucketQuotaExceeded",
+    ];
 
     private static readonly string[] OtherRegion =
-        ["PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException"];
+    [
+        "PermanentRedirect",
+        "AuthorizationHeaderMalformed",
+        "IllegalLocationConstraintException",
+    ];
 
     internal ArchiveException Explain(string name, Exception failed)
     {
@@ -38,11 +53,11 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
         return new(error, message, failed) { Object = name };
     }
 
-    internal ArchiveException TooSlow(string name, TimeSpan patience, Exception failed) => new(
-        ArchiveError.Slow, $"{Host} hasn't answered for {patience.TotalSeconds:0} s. Look at the network.", failed)
-    {
-        Object = name,
-    };
+    internal ArchiveException TooSlow(string name, TimeSpan patience, Exception failed) =>
+        new(ArchiveError.Slow, $"{Host} hasn't answered for {patience.TotalSeconds:0} s. Look at the network.", failed)
+        {
+            Object = name,
+        };
 
     private string Host => url.Endpoint ?? $"The storage of {url}";
 
@@ -55,7 +70,8 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
             // Some servers also return these codes for expired credentials.
             return (
                 ArchiveError.Refused,
-                $"{Host} doesn't know these credentials, or they have expired. Correct {credentials}. {said}");
+                $"{Host} doesn't know these credentials, or they have expired. Correct {credentials}. {said}"
+            );
         }
 
         if (Expired.Contains(code, StringComparer.Ordinal))
@@ -70,26 +86,33 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
 
         if (code == "NoSuchBucket")
         {
-            return (
-                ArchiveError.Away, $"{Host} has no bucket '{url.Bucket}'. Create it, or correct the name. {said}");
+            return (ArchiveError.Away, $"{Host} has no bucket '{url.Bucket}'. Create it, or correct the name. {said}");
         }
 
         if (OtherRegion.Contains(code, StringComparer.Ordinal) || answer.StatusCode == HttpStatusCode.MovedPermanently)
         {
             return (
                 ArchiveError.Refused,
-                $"The bucket '{url.Bucket}' is in another region. Write it into the URL: region=…. {said}");
+                $"The bucket '{url.Bucket}' is in another region. Write it into the URL: region=…. {said}"
+            );
         }
 
-        if (QuotaCodes.Contains(code, StringComparer.Ordinal)
-            || answer.StatusCode == HttpStatusCode.InsufficientStorage)
+        if (
+            QuotaCodes.Contains(code, StringComparer.Ordinal)
+            || answer.StatusCode == HttpStatusCode.InsufficientStorage
+        )
         {
             return (ArchiveError.Full, $"{url} has no room left. Raise its quota, or delete what isn't needed. {said}");
         }
 
-        if (Busy.Contains(code, StringComparer.Ordinal)
-            || answer.StatusCode is HttpStatusCode.ServiceUnavailable or HttpStatusCode.TooManyRequests
-                or HttpStatusCode.GatewayTimeout or HttpStatusCode.RequestTimeout)
+        if (
+            Busy.Contains(code, StringComparer.Ordinal)
+            || answer.StatusCode
+                is HttpStatusCode.ServiceUnavailable
+                    or HttpStatusCode.TooManyRequests
+                    or HttpStatusCode.GatewayTimeout
+                    or HttpStatusCode.RequestTimeout
+        )
         {
             return (ArchiveError.Slow, $"{Host} is overloaded, and asks for fewer requests. {said}");
         }
@@ -98,7 +121,8 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
             ? (
                 ArchiveError.Refused,
                 $"These credentials don't permit it. For {url} they need to list, read, write and delete objects. "
-                + said)
+                    + said
+            )
             : (ArchiveError.Failed, $"{Host} has refused a request. {answer.Message} {said}");
     }
 

@@ -38,7 +38,11 @@ internal sealed class BucketStore : IArchiveStore
     /// <param name="http">Creates the HTTP client, or null for the SDK's default.</param>
     /// <exception cref="ArchiveException">Neither a region nor an endpoint is configured.</exception>
     internal BucketStore(
-        BucketUrl url, Func<string, string?> environment, TimeProvider time, HttpClientFactory? http = null)
+        BucketUrl url,
+        Func<string, string?> environment,
+        TimeProvider time,
+        HttpClientFactory? http = null
+    )
     {
         (_url, _time) = (url, time);
         AmazonS3Config settings = Configure(url, environment);
@@ -58,8 +62,7 @@ internal sealed class BucketStore : IArchiveStore
 
     public string Location => _url.ToString();
 
-    public async Task<PutOutcome> PutAsync(
-        string name, ReadOnlyMemory<byte> content, CancellationToken cancellation)
+    public async Task<PutOutcome> PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellation)
     {
         if (await FindAsync(name, cancellation) is { } found)
         {
@@ -86,87 +89,95 @@ internal sealed class BucketStore : IArchiveStore
                     await _client.PutObjectAsync(request, token);
                     return true;
                 }
-                catch (AmazonS3Exception taken) when (
-                    taken.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict)
+                catch (AmazonS3Exception taken)
+                    when (taken.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict)
                 {
                     return false;
                 }
             },
-            cancellation);
+            cancellation
+        );
         return isStored ? PutOutcome.Stored
             : await FindAsync(name, cancellation) is { } length
                 ? await CompareAsync(name, length, content, cancellation)
             : throw new ArchiveException(ArchiveError.Slow, $"Somebody else is writing {name}.") { Object = name };
     }
 
-    public Task<ReadOnlyMemory<byte>> ReadAsync(
-        string name, long offset, int count, CancellationToken cancellation) => count == 0
-        ? Task.FromResult(ReadOnlyMemory<byte>.Empty)
-        : RequestAsync(
-            name,
-            count,
+    public Task<ReadOnlyMemory<byte>> ReadAsync(string name, long offset, int count, CancellationToken cancellation) =>
+        count == 0
+            ? Task.FromResult(ReadOnlyMemory<byte>.Empty)
+            : RequestAsync(
+                name,
+                count,
+                async token =>
+                {
+                    var request = new GetObjectRequest
+                    {
+                        BucketName = _url.Bucket,
+                        Key = KeyOf(name),
+                        ByteRange = new ByteRange(offset, offset + count - 1),
+                    };
+                    try
+                    {
+                        using GetObjectResponse response = await _client.GetObjectAsync(request, token);
+                        return await ReadAllAsync(name, response, offset, count, token);
+                    }
+                    catch (AmazonS3Exception answer)
+                        when (answer.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
+                    {
+                        return ReadOnlyMemory<byte>.Empty;
+                    }
+                    catch (AmazonS3Exception answer) when (IsMissing(answer))
+                    {
+                        throw ArchiveException.NotFound(Location, name, answer);
+                    }
+                },
+                cancellation
+            );
+
+    public Task<ObjectPage> ListAsync(string prefix, string after, CancellationToken cancellation) =>
+        RequestAsync(
+            prefix,
+            bytes: 0,
             async token =>
             {
-                var request = new GetObjectRequest
+                var request = new ListObjectsV2Request
                 {
                     BucketName = _url.Bucket,
-                    Key = KeyOf(name),
-                    ByteRange = new ByteRange(offset, offset + count - 1),
+                    Prefix = KeyOf(prefix),
+                    StartAfter = after.Length == 0 ? null : KeyOf(after),
                 };
+                ListObjectsV2Response response = await _client.ListObjectsV2Async(request, token);
+                int skip = KeyOf("").Length;
+                StoredObject[] found =
+                [
+                    .. (response.S3Objects ?? []).Select(each => new StoredObject(each.Key[skip..], each.Size ?? 0)),
+                ];
+                return new ObjectPage(found, response.IsTruncated != true);
+            },
+            cancellation
+        );
+
+    public Task DeleteAsync(string name, CancellationToken cancellation) =>
+        RequestAsync(
+            name,
+            bytes: 0,
+            async token =>
+            {
+                var request = new DeleteObjectRequest { BucketName = _url.Bucket, Key = KeyOf(name) };
                 try
                 {
-                    using GetObjectResponse response = await _client.GetObjectAsync(request, token);
-                    return await ReadAllAsync(name, response, offset, count, token);
-                }
-                catch (AmazonS3Exception answer) when (
-                    answer.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
-                {
-                    return ReadOnlyMemory<byte>.Empty;
+                    await _client.DeleteObjectAsync(request, token);
                 }
                 catch (AmazonS3Exception answer) when (IsMissing(answer))
                 {
-                    throw ArchiveException.NotFound(Location, name, answer);
+                    // The object is already gone.
                 }
+
+                return true;
             },
-            cancellation);
-
-    public Task<ObjectPage> ListAsync(string prefix, string after, CancellationToken cancellation) => RequestAsync(
-        prefix,
-        bytes: 0,
-        async token =>
-        {
-            var request = new ListObjectsV2Request
-            {
-                BucketName = _url.Bucket,
-                Prefix = KeyOf(prefix),
-                StartAfter = after.Length == 0 ? null : KeyOf(after),
-            };
-            ListObjectsV2Response response = await _client.ListObjectsV2Async(request, token);
-            int skip = KeyOf("").Length;
-            StoredObject[] found =
-                [.. (response.S3Objects ?? []).Select(each => new StoredObject(each.Key[skip..], each.Size ?? 0))];
-            return new ObjectPage(found, response.IsTruncated != true);
-        },
-        cancellation);
-
-    public Task DeleteAsync(string name, CancellationToken cancellation) => RequestAsync(
-        name,
-        bytes: 0,
-        async token =>
-        {
-            var request = new DeleteObjectRequest { BucketName = _url.Bucket, Key = KeyOf(name) };
-            try
-            {
-                await _client.DeleteObjectAsync(request, token);
-            }
-            catch (AmazonS3Exception answer) when (IsMissing(answer))
-            {
-                // The object is already gone.
-            }
-
-            return true;
-        },
-        cancellation);
+            cancellation
+        );
 
     public void Dispose() => _client.Dispose();
 
@@ -196,7 +207,8 @@ internal sealed class BucketStore : IArchiveStore
         {
             throw new ArchiveException(
                 ArchiveError.Refused,
-                $"It isn't known where {url} is. Add its region, as in {url}?region=eu-central-1, or its endpoint.");
+                $"It isn't known where {url} is. Add its region, as in {url}?region=eu-central-1, or its endpoint."
+            );
         }
 
         return settings;
@@ -211,12 +223,19 @@ internal sealed class BucketStore : IArchiveStore
             : new MemoryStream(content.ToArray(), writable: false);
 
     private static async Task<ReadOnlyMemory<byte>> ReadAllAsync(
-        string name, GetObjectResponse response, long offset, int count, CancellationToken cancellation)
+        string name,
+        GetObjectResponse response,
+        long offset,
+        int count,
+        CancellationToken cancellation
+    )
     {
         if (offset > 0 && response.HttpStatusCode != HttpStatusCode.PartialContent)
         {
             throw new ArchiveException(
-                ArchiveError.Failed, "The storage doesn't send parts of objects, and an archive needs that.")
+                ArchiveError.Failed,
+                "The storage doesn't send parts of objects, and an archive needs that."
+            )
             {
                 Object = name,
             };
@@ -230,32 +249,46 @@ internal sealed class BucketStore : IArchiveStore
     private string KeyOf(string name) => _url.Prefix.Length == 0 ? name : $"{_url.Prefix}/{name}";
 
     // A HEAD response has no error body, so an unclear failure is repeated as a list request.
-    private Task<long?> FindAsync(string name, CancellationToken cancellation) => RequestAsync<long?>(
-        name,
-        bytes: 0,
-        async token =>
-        {
-            try
+    private Task<long?> FindAsync(string name, CancellationToken cancellation) =>
+        RequestAsync<long?>(
+            name,
+            bytes: 0,
+            async token =>
             {
-                GetObjectMetadataResponse found =
-                    await _client.GetObjectMetadataAsync(_url.Bucket, KeyOf(name), token);
-                return found.ContentLength;
-            }
-            catch (AmazonS3Exception answer) when (answer.StatusCode == HttpStatusCode.NotFound)
-            {
-                return null;
-            }
-            catch (AmazonS3Exception)
-            {
-                var request = new ListObjectsV2Request { BucketName = _url.Bucket, Prefix = KeyOf(name), MaxKeys = 1 };
-                ListObjectsV2Response response = await _client.ListObjectsV2Async(request, token);
-                return response.S3Objects?.FirstOrDefault(each => each.Key == KeyOf(name))?.Size;
-            }
-        },
-        cancellation);
+                try
+                {
+                    GetObjectMetadataResponse found = await _client.GetObjectMetadataAsync(
+                        _url.Bucket,
+                        KeyOf(name),
+                        token
+                    );
+                    return found.ContentLength;
+                }
+                catch (AmazonS3Exception answer) when (answer.StatusCode == HttpStatusCode.NotFound)
+                {
+                    return null;
+                }
+                catch (AmazonS3Exception)
+                {
+                    var request = new ListObjectsV2Request
+                    {
+                        BucketName = _url.Bucket,
+                        Prefix = KeyOf(name),
+                        MaxKeys = 1,
+                    };
+                    ListObjectsV2Response response = await _client.ListObjectsV2Async(request, token);
+                    return response.S3Objects?.FirstOrDefault(each => each.Key == KeyOf(name))?.Size;
+                }
+            },
+            cancellation
+        );
 
     private async Task<PutOutcome> CompareAsync(
-        string name, long length, ReadOnlyMemory<byte> content, CancellationToken cancellation)
+        string name,
+        long length,
+        ReadOnlyMemory<byte> content,
+        CancellationToken cancellation
+    )
     {
         if (length != content.Length)
         {
@@ -267,7 +300,11 @@ internal sealed class BucketStore : IArchiveStore
     }
 
     private async Task<T> RequestAsync<T>(
-        string name, int bytes, Func<CancellationToken, Task<T>> ask, CancellationToken cancellation)
+        string name,
+        int bytes,
+        Func<CancellationToken, Task<T>> ask,
+        CancellationToken cancellation
+    )
     {
         TimeSpan patience = BaseTimeout + TimeSpan.FromSeconds(bytes / BytesPerSecondLeast);
         using var slow = new CancellationTokenSource(patience, _time);

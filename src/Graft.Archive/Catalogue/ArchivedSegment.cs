@@ -9,7 +9,12 @@ namespace Graft.Archive;
 /// <param name="Time">The latest timestamp of its entries.</param>
 /// <param name="Bytes">The object's size.</param>
 internal sealed record ArchivedSegment(
-    ObjectName Object, LogIndex First, LogIndex Last, DateTimeOffset Time, long Bytes)
+    ObjectName Object,
+    LogIndex First,
+    LogIndex Last,
+    DateTimeOffset Time,
+    long Bytes
+)
 {
     /// <summary>
     /// Whether the object is a sealed segment. A tail is temporary and is deleted once its entries are sealed.

@@ -25,14 +25,14 @@ internal sealed class GroupHistory
         Epoch epoch,
         IEnumerable<ArchivedSegment> pieces,
         IEnumerable<ArchivedBase> bases,
-        IReadOnlyList<SkipName> skips)
+        IReadOnlyList<SkipName> skips
+    )
     {
         (Group, Epoch, Skips) = (group, epoch, skips);
         _pieces = [.. pieces.OrderBy(static piece => piece.First).ThenByDescending(static piece => piece.IsSealed)];
         _bases = [.. bases.OrderBy(static each => each.Last).ThenBy(static each => each.Bytes)];
         Logged = IndexRange.Join(_pieces.Select(static piece => new IndexRange(piece.First, piece.Last)));
-        Restorable = IndexRange.Join(
-        [
+        Restorable = IndexRange.Join([
             .. _bases.Select(static each => new IndexRange(each.Last, each.Last)),
             .. Logged.Select(ReachedIn).OfType<IndexRange>(),
         ]);
@@ -81,8 +81,11 @@ internal sealed class GroupHistory
 
     /// <summary>The latest timestamp known to the archive, or null if there is none.</summary>
     internal DateTimeOffset? Time =>
-        _pieces.Select(static piece => piece.Time).Concat(_bases.Select(static each => each.Name.Time))
-            .Select(static time => (DateTimeOffset?)time).Max();
+        _pieces
+            .Select(static piece => piece.Time)
+            .Concat(_bases.Select(static each => each.Name.Time))
+            .Select(static time => (DateTimeOffset?)time)
+            .Max();
 
     /// <summary>Plans a restore of the state after an entry.</summary>
     internal RestoreAnswer PlanTo(LogIndex last)
@@ -127,8 +130,10 @@ internal sealed class GroupHistory
 
         // The plan is complete if a later entry is in the log, or if a base snapshot that ends at the very next entry
         // is later.
-        if ((log.Count > 0 && log[^1].Piece.Time > time)
-            || _bases.Any(each => each.Last == reached.Next && each.Name.Time > time))
+        if (
+            (log.Count > 0 && log[^1].Piece.Time > time)
+            || _bases.Any(each => each.Last == reached.Next && each.Name.Time > time)
+        )
         {
             return new(new(begin, log, IsEnd: false), RestoreObstacle.None);
         }
@@ -136,19 +141,18 @@ internal sealed class GroupHistory
         // Missing entries after this point could have been written before or after the requested time.
         return reached >= Known!.Value.Last
             ? new(new(begin, log, IsEnd: true), RestoreObstacle.None)
-            : new(
-                null,
-                RestoreObstacle.Missing,
-                Missing.First(each => each.Entries.Contains(reached.Next)));
+            : new(null, RestoreObstacle.Missing, Missing.First(each => each.Entries.Contains(reached.Next)));
     }
 
     /// <summary>Returns this history without an object that turned out to be corrupt or missing.</summary>
-    internal GroupHistory Without(string name) => new(
-        Group,
-        Epoch,
-        _pieces.Where(piece => piece.Object.ToString() != name),
-        _bases.Where(each => !name.StartsWith($"{each.Name}-", StringComparison.Ordinal)),
-        Skips);
+    internal GroupHistory Without(string name) =>
+        new(
+            Group,
+            Epoch,
+            _pieces.Where(piece => piece.Object.ToString() != name),
+            _bases.Where(each => !name.StartsWith($"{each.Name}-", StringComparison.Ordinal)),
+            Skips
+        );
 
     // Picks the fewest segments that continue from a base snapshot, until one satisfies isEnough or there is a gap.
     private List<PlannedPiece> Follow(ArchivedBase? begin, Func<ArchivedSegment, bool> isEnough)
@@ -169,9 +173,7 @@ internal sealed class GroupHistory
             farthest = farthest is null || piece.Last > farthest.Last ? piece : farthest;
         }
 
-        while (Take())
-        {
-        }
+        while (Take()) { }
 
         return log;
 
@@ -208,6 +210,7 @@ internal sealed class GroupHistory
             range,
             range.Without(Logged),
             known.Where(each => each.Last < range.First).Max(static each => each.Time),
-            known.Where(each => each.Last > range.Last).Min(static each => each.Time));
+            known.Where(each => each.Last > range.Last).Min(static each => each.Time)
+        );
     }
 }

@@ -17,7 +17,8 @@ internal sealed record Inventory(
     IReadOnlyDictionary<TailName, IReadOnlyList<LogRun>> Tails,
     IReadOnlyList<BaseName> Unfinished,
     IReadOnlyList<EngineName> Engines,
-    long Bytes)
+    long Bytes
+)
 {
     /// <summary>
     /// The errors for unreadable tails: corrupt, encrypted with another key, or written by a newer version. Entries
@@ -29,23 +30,29 @@ internal sealed record Inventory(
     /// The error for the newest tail, if it is unreadable because its key is missing. The latest writes then only
     /// appear to be missing. Older tails are ignored, since their key may be lost for good.
     /// </summary>
-    internal ArchiveException? Locked => Damaged.FirstOrDefault(damaged =>
-        damaged.Error == ArchiveError.WrongKey
-        && !Tails.Keys.Select(static tail => tail.ToString()).Concat(Damaged.Select(static each => each.Object))
-            .Any(name => string.CompareOrdinal(name, damaged.Object) > 0));
+    internal ArchiveException? Locked =>
+        Damaged.FirstOrDefault(damaged =>
+            damaged.Error == ArchiveError.WrongKey
+            && !Tails
+                .Keys.Select(static tail => tail.ToString())
+                .Concat(Damaged.Select(static each => each.Object))
+                .Any(name => string.CompareOrdinal(name, damaged.Object) > 0)
+        );
 
     /// <summary>Builds an inventory from a listing.</summary>
     /// <param name="objects">The objects, in any order. Unrecognized names are ignored.</param>
     /// <param name="tails">The contents of the listed tails. A tail that isn't in this dictionary is ignored.</param>
     internal static Inventory Of(
-        IReadOnlyCollection<StoredObject> objects, IReadOnlyDictionary<TailName, IReadOnlyList<LogRun>> tails)
+        IReadOnlyCollection<StoredObject> objects,
+        IReadOnlyDictionary<TailName, IReadOnlyList<LogRun>> tails
+    )
     {
         (ObjectName Name, long Bytes)[] named =
         [
             .. from found in objects
-               let name = ObjectName.Parse(found.Name)
-               where name is not null
-               select (name, found.Bytes),
+            let name = ObjectName.Parse(found.Name)
+            where name is not null
+            select (name, found.Bytes),
         ];
         var groups = new SortedDictionary<(ulong Group, ulong Epoch), GroupParts>();
         var unfinished = new List<BaseName>();
@@ -71,11 +78,12 @@ internal sealed record Inventory(
             }
         }
 
-        foreach (IGrouping<BaseName, (BasePartName Name, long Bytes)> parts in
-            from each in named
+        foreach (
+            IGrouping<BaseName, (BasePartName Name, long Bytes)> parts in from each in named
             where each.Name is BasePartName
             let part = (BasePartName)each.Name
-            group (part, each.Bytes) by part.Base)
+            group (part, each.Bytes) by part.Base
+        )
         {
             if (BaseOf(parts.Key, [.. parts]) is { } whole)
             {
@@ -90,12 +98,18 @@ internal sealed record Inventory(
         return new(
             [
                 .. groups.Select(static each => new GroupHistory(
-                    new(each.Key.Group), new(each.Key.Epoch), each.Value.Pieces, each.Value.Bases, each.Value.Skips)),
+                    new(each.Key.Group),
+                    new(each.Key.Epoch),
+                    each.Value.Pieces,
+                    each.Value.Bases,
+                    each.Value.Skips
+                )),
             ],
             tails,
             unfinished,
             [.. named.Select(static each => each.Name).OfType<EngineName>()],
-            named.Sum(static each => each.Bytes));
+            named.Sum(static each => each.Bytes)
+        );
 
         GroupParts PartsOf(GroupId group, Epoch epoch)
         {

@@ -14,7 +14,9 @@ internal sealed class InventoryReader(IArchiveStore store, ClusterId cluster, Ar
 
     /// <summary>Lists the clusters that have objects in an archive.</summary>
     internal static async Task<IReadOnlyList<ClusterId>> ListClustersAsync(
-        IArchiveStore store, CancellationToken cancellation)
+        IArchiveStore store,
+        CancellationToken cancellation
+    )
     {
         var found = new List<ClusterId>();
         string after = "";
@@ -43,7 +45,9 @@ internal sealed class InventoryReader(IArchiveStore store, ClusterId cluster, Ar
         // its segment.
         List<StoredObject> tails = await store.ListAllAsync(ObjectName.OfTails(cluster), cancellation);
         List<ArchiveException> damaged = await ReadTailsAsync(
-            [.. tails.Select(static each => ObjectName.Parse(each.Name)).OfType<TailName>()], cancellation);
+            [.. tails.Select(static each => ObjectName.Parse(each.Name)).OfType<TailName>()],
+            cancellation
+        );
         return Inventory.Of(await store.ListAllAsync(ObjectName.OfCluster(cluster), cancellation), _tails) with
         {
             Damaged = damaged,

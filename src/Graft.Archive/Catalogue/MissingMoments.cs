@@ -9,4 +9,8 @@ namespace Graft.Archive;
 /// <param name="After">The time of the last known entry before the range, if any.</param>
 /// <param name="Before">An upper bound on the time at which the range ended, if known.</param>
 internal sealed record MissingMoments(
-    IndexRange Entries, IReadOnlyList<IndexRange> Lacking, DateTimeOffset? After, DateTimeOffset? Before);
+    IndexRange Entries,
+    IReadOnlyList<IndexRange> Lacking,
+    DateTimeOffset? After,
+    DateTimeOffset? Before
+);

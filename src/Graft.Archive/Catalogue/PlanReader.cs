@@ -34,7 +34,7 @@ internal sealed class PlanReader(IArchiveStore store, ArchiveKeys keys, GroupHis
     internal async Task<IReadOnlyList<StoredEntry>> ReadAsync(CancellationToken cancellation)
     {
         var page = new List<StoredEntry>();
-        for (int bytes = 0; bytes < PageBytes && await ReadNextAsync(cancellation) is { } entry;)
+        for (int bytes = 0; bytes < PageBytes && await ReadNextAsync(cancellation) is { } entry; )
         {
             page.Add(entry);
             bytes += entry.Payload.Length + LogFormat.EntryHeadBytes;
@@ -78,7 +78,8 @@ internal sealed class PlanReader(IArchiveStore store, ArchiveKeys keys, GroupHis
     private bool Follows(string name, LogRun run, in StoredEntry entry)
     {
         LogIndex index = entry.Id.Index;
-        EntryMark there = index == _last ? EntryMark.Of(entry)
+        EntryMark there =
+            index == _last ? EntryMark.Of(entry)
             : index == _last.Next && index == run.First ? run.Before
             : _mark;
         return there.MayMatch(_mark)
@@ -86,7 +87,8 @@ internal sealed class PlanReader(IArchiveStore store, ArchiveKeys keys, GroupHis
             : throw new ArchiveException(
                 ArchiveError.Damaged,
                 $"{name} doesn't go on where the archive was: entry {_last.Value} is another one there. "
-                + "Two clusters have written to this archive, such as one and its copy.")
+                    + "Two clusters have written to this archive, such as one and its copy."
+            )
             {
                 Object = name,
             };

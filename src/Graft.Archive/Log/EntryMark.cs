@@ -14,6 +14,7 @@ internal readonly record struct EntryMark(Term Term, uint Checksum)
     internal static EntryMark Of(StoredEntry entry) => new(entry.Id.Term, entry.Checksum);
 
     /// <summary>Whether both fingerprints could belong to the same entry.</summary>
-    internal bool MayMatch(EntryMark other) => (Term == other.Term || Term == default || other.Term == default)
+    internal bool MayMatch(EntryMark other) =>
+        (Term == other.Term || Term == default || other.Term == default)
         && (Checksum == other.Checksum || Checksum == 0 || other.Checksum == 0);
 }

@@ -49,8 +49,10 @@ internal static class LogFormat
                 time,
                 new(
                     new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..])),
-                    BinaryPrimitives.ReadUInt32LittleEndian(bytes[48..])),
-                BinaryPrimitives.ReadUInt32LittleEndian(bytes[52..]));
+                    BinaryPrimitives.ReadUInt32LittleEndian(bytes[48..])
+                ),
+                BinaryPrimitives.ReadUInt32LittleEndian(bytes[52..])
+            );
     }
 
     internal static void WriteEntryHead(in StoredEntry entry, Span<byte> bytes)

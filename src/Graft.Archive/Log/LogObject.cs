@@ -28,7 +28,11 @@ internal sealed class LogObject : IDisposable
 
     /// <summary>Reads only an object's table of runs.</summary>
     internal static async Task<IReadOnlyList<LogRun>> ReadRunsAsync(
-        IArchiveStore store, string name, ArchiveKeys keys, CancellationToken cancellation)
+        IArchiveStore store,
+        string name,
+        ArchiveKeys keys,
+        CancellationToken cancellation
+    )
     {
         using LogObject opened = await OpenAsync(store, name, keys, TableRequest, cancellation);
         return opened.Runs;
@@ -36,8 +40,11 @@ internal sealed class LogObject : IDisposable
 
     /// <summary>Opens an object for reading in full.</summary>
     internal static Task<LogObject> OpenAsync(
-        IArchiveStore store, string name, ArchiveKeys keys, CancellationToken cancellation) =>
-        OpenAsync(store, name, keys, ObjectReader.Whole, cancellation);
+        IArchiveStore store,
+        string name,
+        ArchiveKeys keys,
+        CancellationToken cancellation
+    ) => OpenAsync(store, name, keys, ObjectReader.Whole, cancellation);
 
     /// <summary>Reads the next entry.</summary>
     /// <returns>Null after the last entry.</returns>
@@ -66,17 +73,24 @@ internal sealed class LogObject : IDisposable
         entry = entry with { Payload = payload };
         _digest = LogPart.Digest(_digest, entry);
         _read++;
-        return !entry.IsIntact ? throw _reader.Damaged(
-                $"entry {entry.Id.Index.Value} of group {Run.Group.Value} isn't what its leader wrote.")
-            : _read == Run.Count && _digest != Run.Digest ? throw _reader.Damaged(
-                $"the entries of group {Run.Group.Value} aren't those that its table names.")
+        return !entry.IsIntact
+                ? throw _reader.Damaged(
+                    $"entry {entry.Id.Index.Value} of group {Run.Group.Value} isn't what its leader wrote."
+                )
+            : _read == Run.Count && _digest != Run.Digest
+                ? throw _reader.Damaged($"the entries of group {Run.Group.Value} aren't those that its table names.")
             : entry;
     }
 
     public void Dispose() => _reader.Dispose();
 
     private static async Task<LogObject> OpenAsync(
-        IArchiveStore store, string name, ArchiveKeys keys, int request, CancellationToken cancellation)
+        IArchiveStore store,
+        string name,
+        ArchiveKeys keys,
+        int request,
+        CancellationToken cancellation
+    )
     {
         ObjectReader reader = await ObjectReader.OpenAsync(store, name, keys, request, cancellation);
         try
@@ -93,8 +107,9 @@ internal sealed class LogObject : IDisposable
             await reader.ReadExactlyAsync(table, cancellation);
             LogRun[] runs =
             [
-                .. table.Chunk(LogFormat.RunBytes).Select(row =>
-                    LogFormat.ReadRun(row) ?? throw reader.Damaged("its table has impossible numbers.")),
+                .. table
+                    .Chunk(LogFormat.RunBytes)
+                    .Select(row => LogFormat.ReadRun(row) ?? throw reader.Damaged("its table has impossible numbers.")),
             ];
             if (ObjectName.Parse(name) is LogName sealedAs && !IsNamed(sealedAs, runs))
             {

@@ -16,8 +16,7 @@ internal static class LogObjectWriter
 
     /// <summary>Creates a sealed segment of a group's log.</summary>
     /// <returns>Its name, which is derived from the entries, and its bytes.</returns>
-    internal static (LogName Name, ReadOnlyMemory<byte> Content) Seal(
-        ClusterId cluster, ArchiveKeys keys, LogPart part)
+    internal static (LogName Name, ReadOnlyMemory<byte> Content) Seal(ClusterId cluster, ArchiveKeys keys, LogPart part)
     {
         LogRun run = part.Run;
         var name = new LogName(cluster, run.Group, run.Epoch, run.First, run.Last, run.Time);

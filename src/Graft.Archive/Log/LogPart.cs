@@ -9,8 +9,7 @@ namespace Graft.Archive;
 /// <param name="Epoch">The cluster's epoch.</param>
 /// <param name="Before">The fingerprint of the preceding entry, if known.</param>
 /// <param name="Entries">The entries. Must not be empty.</param>
-internal sealed record LogPart(
-    GroupId Group, Epoch Epoch, EntryMark Before, IReadOnlyList<StoredEntry> Entries)
+internal sealed record LogPart(GroupId Group, Epoch Epoch, EntryMark Before, IReadOnlyList<StoredEntry> Entries)
 {
     private long? _bytes;
     private LogRun? _run;

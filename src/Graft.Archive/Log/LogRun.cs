@@ -13,7 +13,14 @@ namespace Graft.Archive;
 /// A checksum of all entry headers. All nodes of a cluster compute the same value for the same entries.
 /// </param>
 internal sealed record LogRun(
-    GroupId Group, Epoch Epoch, LogIndex First, LogIndex Last, DateTimeOffset Time, EntryMark Before, uint Digest)
+    GroupId Group,
+    Epoch Epoch,
+    LogIndex First,
+    LogIndex Last,
+    DateTimeOffset Time,
+    EntryMark Before,
+    uint Digest
+)
 {
     /// <summary>The number of entries.</summary>
     internal ulong Count => Last.Value - First.Value + 1;

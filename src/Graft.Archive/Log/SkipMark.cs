@@ -7,7 +7,11 @@ internal static class SkipMark
 {
     /// <summary>Records in the archive that an entry is skipped. Idempotent.</summary>
     internal static async Task WriteAsync(
-        IArchiveStore store, SkipName name, ArchiveKeys keys, CancellationToken cancellation)
+        IArchiveStore store,
+        SkipName name,
+        ArchiveKeys keys,
+        CancellationToken cancellation
+    )
     {
         using var writer = new ObjectWriter(name, keys);
         await store.PutAsync(name.ToString(), writer.Complete(), cancellation);
@@ -17,14 +21,23 @@ internal static class SkipMark
     /// <returns>The entries that must not be applied.</returns>
     /// <exception cref="ArchiveException">A marker is missing, corrupt or not authentic.</exception>
     internal static async Task<IReadOnlyList<LogIndex>> ReadAsync(
-        IArchiveStore store, IEnumerable<SkipName> names, ArchiveKeys keys, CancellationToken cancellation)
+        IArchiveStore store,
+        IEnumerable<SkipName> names,
+        ArchiveKeys keys,
+        CancellationToken cancellation
+    )
     {
         var skipped = new List<LogIndex>();
         byte[] nothing = new byte[1];
         foreach (SkipName name in names)
         {
-            using ObjectReader reader =
-                await ObjectReader.OpenAsync(store, name.ToString(), keys, ObjectHead.Size * 4, cancellation);
+            using ObjectReader reader = await ObjectReader.OpenAsync(
+                store,
+                name.ToString(),
+                keys,
+                ObjectHead.Size * 4,
+                cancellation
+            );
             if (await reader.ReadAsync(nothing, cancellation) > 0)
             {
                 throw reader.Damaged("it should have no content.");

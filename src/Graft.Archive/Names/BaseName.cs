@@ -13,11 +13,16 @@ namespace Graft.Archive;
 /// <param name="Time">The latest timestamp of the entries it covers.</param>
 /// <param name="Upload">A random id, so that the parts of two uploads never mix.</param>
 internal sealed record BaseName(
-    ClusterId Cluster, GroupId Group, Epoch Epoch, EntryId Last, DateTimeOffset Time, ulong Upload)
+    ClusterId Cluster,
+    GroupId Group,
+    Epoch Epoch,
+    EntryId Last,
+    DateTimeOffset Time,
+    ulong Upload
+)
 {
     /// <summary>Creates a name with a new random upload id.</summary>
-    internal static BaseName Create(
-        ClusterId cluster, GroupId group, Epoch epoch, EntryId last, DateTimeOffset time)
+    internal static BaseName Create(ClusterId cluster, GroupId group, Epoch epoch, EntryId last, DateTimeOffset time)
     {
         Span<byte> drawn = stackalloc byte[sizeof(ulong)];
         Entropy.Fill(drawn);

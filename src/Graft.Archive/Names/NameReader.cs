@@ -38,40 +38,41 @@ internal static class NameReader
 
     private static TailName? ReadTail(ClusterId cluster, string[] parts) =>
         parts is [string time, string node, string number]
-            && NameText.TryRead(time, out DateTimeOffset made)
-            && NameText.TryRead(node, out ulong nodeId)
-            && NameText.TryRead(number, out ulong value)
-                ? new TailName(cluster, made, new(nodeId), value)
-                : null;
+        && NameText.TryRead(time, out DateTimeOffset made)
+        && NameText.TryRead(node, out ulong nodeId)
+        && NameText.TryRead(number, out ulong value)
+            ? new TailName(cluster, made, new(nodeId), value)
+            : null;
 
     private static LogName? ReadLog(ClusterId cluster, GroupId group, Epoch epoch, string[] parts) =>
         parts is [string first, string last, string time]
-            && NameText.TryRead(first, out ulong firstIndex)
-            && NameText.TryRead(last, out ulong lastIndex)
-            && NameText.TryRead(time, out DateTimeOffset latest)
-            && firstIndex > 0
-            && firstIndex <= lastIndex
-                ? new LogName(cluster, group, epoch, new(firstIndex), new(lastIndex), latest)
-                : null;
+        && NameText.TryRead(first, out ulong firstIndex)
+        && NameText.TryRead(last, out ulong lastIndex)
+        && NameText.TryRead(time, out DateTimeOffset latest)
+        && firstIndex > 0
+        && firstIndex <= lastIndex
+            ? new LogName(cluster, group, epoch, new(firstIndex), new(lastIndex), latest)
+            : null;
 
     private static BasePartName? ReadBase(ClusterId cluster, GroupId group, Epoch epoch, string[] parts)
     {
-        if (parts.Length is not (5 or 6)
+        if (
+            parts.Length is not (5 or 6)
             || !NameText.TryRead(parts[0], out ulong index)
             || !NameText.TryRead(parts[1], out ulong term)
             || !NameText.TryRead(parts[2], out DateTimeOffset time)
             || !NameText.TryRead(parts[3], out ulong upload)
             || !int.TryParse(parts[4], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out int number)
-            || number < 0)
+            || number < 0
+        )
         {
             return null;
         }
 
         var name = new BaseName(cluster, group, epoch, EntryId.Of(term, index), time, upload);
-        return parts.Length == 5
-            ? new BasePartName(name, number, BytesOfAll: null)
+        return parts.Length == 5 ? new BasePartName(name, number, BytesOfAll: null)
             : NameText.TryRead(parts[5], out ulong all) && all <= long.MaxValue
                 ? new BasePartName(name, number, (long)all)
-                : null;
+            : null;
     }
 }

@@ -53,8 +53,13 @@ internal sealed record TailName(ClusterId Cluster, DateTimeOffset Time, NodeId N
 /// <param name="Last">The last entry.</param>
 /// <param name="Time">The latest timestamp of its entries.</param>
 internal sealed record LogName(
-    ClusterId Cluster, GroupId Group, Epoch Epoch, LogIndex First, LogIndex Last, DateTimeOffset Time)
-    : ObjectName(Cluster)
+    ClusterId Cluster,
+    GroupId Group,
+    Epoch Epoch,
+    LogIndex First,
+    LogIndex Last,
+    DateTimeOffset Time
+) : ObjectName(Cluster)
 {
     public override string ToString() =>
         $"{OfGroup(Cluster, Group)}{NameText.Of(Epoch.Value)}/{NameText.Log}/"

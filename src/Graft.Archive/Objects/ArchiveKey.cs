@@ -39,9 +39,9 @@ internal sealed class ArchiveKey
             ArchiveKey[] keys =
             [
                 .. from line in File.ReadAllLines(path)
-                   let digits = line.Trim()
-                   where digits.Length > 0 && digits[0] != '#'
-                   select new ArchiveKey(Convert.FromHexString(digits)),
+                let digits = line.Trim()
+                where digits.Length > 0 && digits[0] != '#'
+                select new ArchiveKey(Convert.FromHexString(digits)),
             ];
             return keys.Length > 0 ? keys : throw new FormatException();
         }
@@ -50,12 +50,16 @@ internal sealed class ArchiveKey
             throw new ArchiveException(
                 ArchiveError.WrongKey,
                 $"{path} has no key. A key is a line of 64 hexadecimal digits: openssl rand -hex 32 > {path}",
-                failed);
+                failed
+            );
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
             throw new ArchiveException(
-                ArchiveError.WrongKey, $"The key file {path} can't be read: {failed.Message}", failed);
+                ArchiveError.WrongKey,
+                $"The key file {path} can't be read: {failed.Message}",
+                failed
+            );
         }
     }
 

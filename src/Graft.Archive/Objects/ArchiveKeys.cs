@@ -31,12 +31,14 @@ internal sealed class ArchiveKeys(params IReadOnlyList<ArchiveKey> all)
                 : throw Wrong(name, "isn't encrypted, although a key is given. So anybody may have written it.");
         }
 
-        return all.FirstOrDefault(key => key.Id == id) ?? throw Wrong(
-            name,
-            all.Count == 0
-                ? $"is encrypted by the key {id:x16}. Name the file that has it."
-                : $"is encrypted by the key {id:x16}. "
-                    + $"These were given: {string.Join(", ", all.Select(static key => $"{key.Id:x16}"))}.");
+        return all.FirstOrDefault(key => key.Id == id)
+            ?? throw Wrong(
+                name,
+                all.Count == 0
+                    ? $"is encrypted by the key {id:x16}. Name the file that has it."
+                    : $"is encrypted by the key {id:x16}. "
+                        + $"These were given: {string.Join(", ", all.Select(static key => $"{key.Id:x16}"))}."
+            );
     }
 
     private static ArchiveException Wrong(string name, string what) =>

@@ -52,10 +52,12 @@ internal readonly record struct ObjectHead(ulong KeyId, UInt128 Salt)
         return version == Version
             ? new(
                 BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]),
-                BinaryPrimitives.ReadUInt128LittleEndian(bytes[SaltAt..]))
+                BinaryPrimitives.ReadUInt128LittleEndian(bytes[SaltAt..])
+            )
             : throw new ArchiveException(
                 ArchiveError.Newer,
-                $"{name} has version {version} of the format, and this program reads version {Version}. Update Graft.")
+                $"{name} has version {version} of the format, and this program reads version {Version}. Update Graft."
+            )
             {
                 Object = name,
             };

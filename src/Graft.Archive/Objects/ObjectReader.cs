@@ -44,8 +44,12 @@ internal sealed class ObjectReader : IDisposable
     /// <param name="cancellation">Cancels the operation.</param>
     /// <exception cref="ArchiveException">The object is missing or corrupt, or its key isn't available.</exception>
     internal static async Task<ObjectReader> OpenAsync(
-        IArchiveStore store, string name, ArchiveKeys keys, int request, CancellationToken cancellation) =>
-        new(store, name, request, await store.ReadAsync(name, 0, request, cancellation), keys);
+        IArchiveStore store,
+        string name,
+        ArchiveKeys keys,
+        int request,
+        CancellationToken cancellation
+    ) => new(store, name, request, await store.ReadAsync(name, 0, request, cancellation), keys);
 
     /// <summary>Reads the next bytes.</summary>
     /// <returns>The number of bytes read, which is zero only at the end.</returns>
@@ -130,8 +134,10 @@ internal sealed class ObjectReader : IDisposable
         {
             body.CopyTo(_content);
         }
-        else if (!BrotliDecoder.TryDecompress(body, _content.AsSpan(0, head.Content), out int length)
-            || length != head.Content)
+        else if (
+            !BrotliDecoder.TryDecompress(body, _content.AsSpan(0, head.Content), out int length)
+            || length != head.Content
+        )
         {
             throw Damaged($"its block {_blocks} can't be decompressed.");
         }

@@ -76,8 +76,10 @@ internal sealed class ObjectWriter : IDisposable
         ReadOnlySpan<byte> content = _block.AsSpan(0, _filled);
 
         // Compress only if the result is smaller. Otherwise store the block uncompressed.
-        if (_filled > 0
-            && BrotliEncoder.TryCompress(content, _packed.AsSpan(0, _filled - 1), out int stored, _quality, Window))
+        if (
+            _filled > 0
+            && BrotliEncoder.TryCompress(content, _packed.AsSpan(0, _filled - 1), out int stored, _quality, Window)
+        )
         {
             flags |= BlockFlags.Compressed;
             content = _packed.AsSpan(0, stored);

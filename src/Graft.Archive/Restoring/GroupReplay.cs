@@ -91,7 +91,8 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
             }
             catch (ArchiveException unread)
                 when (unread is { Object: { } name, Error: ArchiveError.NotFound or ArchiveError.Damaged }
-                    && _excluded.Add(name))
+                    && _excluded.Add(name)
+                )
             {
                 // A tail is deleted once its entries are sealed. A new listing shows the segment that has them.
                 _cause = unread;
@@ -175,8 +176,12 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
 
         string directory = Path.Join(scratch, $"{++_begun}");
         Directory.CreateDirectory(directory);
-        IReadOnlyList<LogIndex> skipped =
-            await SkipMark.ReadAsync(source.Store, _history!.Skips, source.Keys, cancellation);
+        IReadOnlyList<LogIndex> skipped = await SkipMark.ReadAsync(
+            source.Store,
+            _history!.Skips,
+            source.Keys,
+            cancellation
+        );
         var options = new ReplayOptions { Until = goal.Time ?? DateTimeOffset.MaxValue, Skipped = skipped };
         string file = Path.Join(directory, SnapshotFile);
         try
@@ -188,17 +193,19 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
                 snapshot = SnapshotTools.Open(new FileDisk(directory), SnapshotFile);
             }
 
-            _machine = new SqliteStateMachine(new SqliteOptions
-            {
-                Directory = Path.Join(directory, "database"),
-                Library = library,
-                DigestBytesPerSecond = DigestBytesPerSecond,
-            });
+            _machine = new SqliteStateMachine(
+                new SqliteOptions
+                {
+                    Directory = Path.Join(directory, "database"),
+                    Library = library,
+                    DigestBytesPerSecond = DigestBytesPerSecond,
+                }
+            );
             var context = new MachineContext(source.Cluster, new NodeId(1), source.Group);
             _replay = await FailIfFullAsync(LogReplay.BeginAsync(_machine, context, snapshot, options));
         }
-        catch (Exception unfit) when (from is not null
-            && unfit is SnapshotException or InvalidDataException or ArgumentException)
+        catch (Exception unfit)
+            when (from is not null && unfit is SnapshotException or InvalidDataException or ArgumentException)
         {
             // The snapshot is corrupt, later than the target, or includes a skipped entry. An older one may still work.
             throw new ArchiveException(ArchiveError.Damaged, $"{from.Name} can't be used: {unfit.Message}", unfit)

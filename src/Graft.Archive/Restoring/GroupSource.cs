@@ -14,10 +14,13 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
     internal async Task<IReadOnlyList<GroupHistory>> ListAsync(CancellationToken cancellation)
     {
         Inventory found = await new InventoryReader(Store, Cluster, Keys).ReadAsync(cancellation);
-        return found.Locked is { } locked ? throw locked :
-        [
-            .. found.Histories.Where(history => history.Group == Group)
-                .OrderByDescending(static history => history.Epoch.Value),
-        ];
+        return found.Locked is { } locked
+            ? throw locked
+            :
+            [
+                .. found
+                    .Histories.Where(history => history.Group == Group)
+                    .OrderByDescending(static history => history.Epoch.Value),
+            ];
     }
 }

@@ -75,18 +75,24 @@ internal sealed class LogScan(GroupSource source, DateTimeOffset since) : IDispo
         _object = null;
     }
 
-    private ObjectName? FindNext() => (
-        from history in _listed!.Reverse()
-        where history.Epoch.Value >= _reached.Epoch
-        from piece in history.Pieces
-        where (history.Epoch.Value > _reached.Epoch || piece.Last > _reached.Last)
-            && piece.Time >= since && !_excluded.Contains(piece.Object.ToString())
-        select piece.Object).FirstOrDefault();
+    private ObjectName? FindNext() =>
+        (
+            from history in _listed!.Reverse()
+            where history.Epoch.Value >= _reached.Epoch
+            from piece in history.Pieces
+            where
+                (history.Epoch.Value > _reached.Epoch || piece.Last > _reached.Last)
+                && piece.Time >= since
+                && !_excluded.Contains(piece.Object.ToString())
+            select piece.Object
+        ).FirstOrDefault();
 
     private bool TryAdvance(LogRun run, LogIndex index)
     {
-        if (run.Group != source.Group
-            || (run.Epoch.Value, index.Value).CompareTo((_reached.Epoch, _reached.Last.Value)) <= 0)
+        if (
+            run.Group != source.Group
+            || (run.Epoch.Value, index.Value).CompareTo((_reached.Epoch, _reached.Last.Value)) <= 0
+        )
         {
             return false;
         }

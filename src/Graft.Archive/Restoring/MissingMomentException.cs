@@ -5,8 +5,10 @@ namespace Graft.Archive;
 /// <param name="answer">The reason.</param>
 /// <param name="cause">The error for the last object skipped as unreadable, or null if none was.</param>
 internal sealed class MissingMomentException(
-    IReadOnlyList<GroupHistory> histories, RestoreAnswer answer, Exception? cause)
-    : Exception($"The archive can't restore this moment: {answer.Obstacle}.", cause)
+    IReadOnlyList<GroupHistory> histories,
+    RestoreAnswer answer,
+    Exception? cause
+) : Exception($"The archive can't restore this moment: {answer.Obstacle}.", cause)
 {
     internal IReadOnlyList<GroupHistory> Histories => histories;
 

@@ -23,8 +23,7 @@ internal sealed record StateReport(LogIndex Entry, UInt128 Digest, int Nodes)
     /// <param name="cancellation">Cancels the search.</param>
     /// <returns>Null if there is none.</returns>
     /// <exception cref="ArchiveException">The storage doesn't respond.</exception>
-    internal static async Task<StateReport?> FindLastAsync(
-        LogScan scan, LogIndex after, CancellationToken cancellation)
+    internal static async Task<StateReport?> FindLastAsync(LogScan scan, LogIndex after, CancellationToken cancellation)
     {
         var found = new SortedDictionary<LogIndex, Dictionary<ulong, UInt128>>();
         while (await scan.ReadAsync(cancellation) is { } entry)
@@ -45,7 +44,8 @@ internal sealed record StateReport(LogIndex Entry, UInt128 Digest, int Nodes)
             from about in found.Reverse()
             from same in about.Value.Values.GroupBy(static digest => digest)
             where same.Count() * 2 > about.Value.Count
-            select new StateReport(about.Key, same.Key, same.Count())).FirstOrDefault();
+            select new StateReport(about.Key, same.Key, same.Count())
+        ).FirstOrDefault();
     }
 
     /// <summary>Parses one node's report. Returns null if the entry isn't a report.</summary>
@@ -61,6 +61,7 @@ internal sealed record StateReport(LogIndex Entry, UInt128 Digest, int Nodes)
         return (
             new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(report)),
             BinaryPrimitives.ReadUInt64LittleEndian(report[8..]),
-            BinaryPrimitives.ReadUInt128LittleEndian(report[16..]));
+            BinaryPrimitives.ReadUInt128LittleEndian(report[16..])
+        );
     }
 }

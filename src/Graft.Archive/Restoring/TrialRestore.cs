@@ -18,7 +18,10 @@ internal static class TrialRestore
     /// <exception cref="MissingMomentException">Nothing can be restored.</exception>
     /// <exception cref="ArchiveException">The storage doesn't respond, or the archive is unreadable.</exception>
     internal static async Task<(StateReport? Report, LogIndex End)> RunAsync(
-        GroupSource source, GroupReplay replay, CancellationToken cancellation)
+        GroupSource source,
+        GroupReplay replay,
+        CancellationToken cancellation
+    )
     {
         GroupHistory? history = await source.ListAsync(cancellation) is [var newest, ..] ? newest : null;
         StateReport? report = history is null ? null : await FindReportAsync(source, history, cancellation);
@@ -37,7 +40,10 @@ internal static class TrialRestore
 
     // Search only after the last snapshot. Checking an earlier report would need an older snapshot and more of the log.
     private static async Task<StateReport?> FindReportAsync(
-        GroupSource source, GroupHistory history, CancellationToken cancellation)
+        GroupSource source,
+        GroupHistory history,
+        CancellationToken cancellation
+    )
     {
         if (history.Restorable is not [.., var newest])
         {

@@ -6,9 +6,11 @@ namespace Graft.Archive;
 internal sealed record ArchiveLocation(IArchiveStore Store, ClusterId Cluster, ArchiveKeys Keys)
 {
     /// <summary>Lists a group's objects in the archive, excluding tails.</summary>
-    internal async Task<Inventory> ListAsync(GroupId group, CancellationToken cancellation) => Inventory.Of(
-        await Store.ListAllAsync(ObjectName.OfGroup(Cluster, group), cancellation),
-        new Dictionary<TailName, IReadOnlyList<LogRun>>());
+    internal async Task<Inventory> ListAsync(GroupId group, CancellationToken cancellation) =>
+        Inventory.Of(
+            await Store.ListAllAsync(ObjectName.OfGroup(Cluster, group), cancellation),
+            new Dictionary<TailName, IReadOnlyList<LogRun>>()
+        );
 
     /// <summary>Deletes an object that is no longer needed.</summary>
     /// <remarks>
@@ -36,8 +38,13 @@ internal sealed record ArchiveLocation(IArchiveStore Store, ClusterId Cluster, A
         {
             return await LogObject.ReadRunsAsync(Store, name, Keys, cancellation);
         }
-        catch (ArchiveException unread) when (unread.Error is
-            ArchiveError.NotFound or ArchiveError.Damaged or ArchiveError.WrongKey or ArchiveError.Newer)
+        catch (ArchiveException unread)
+            when (unread.Error
+                    is ArchiveError.NotFound
+                        or ArchiveError.Damaged
+                        or ArchiveError.WrongKey
+                        or ArchiveError.Newer
+            )
         {
             return [];
         }

@@ -17,7 +17,11 @@ internal static class ArchiveLogComparer
     /// Whether they match, or null if that is unknown because the log was compacted or they are from an earlier epoch.
     /// </returns>
     internal static async Task<bool?> HasAsync(
-        IArchivedGroup group, LogRun run, LogIndex committed, CancellationToken cancellation)
+        IArchivedGroup group,
+        LogRun run,
+        LogIndex committed,
+        CancellationToken cancellation
+    )
     {
         if (run.Epoch != group.Epoch)
         {
@@ -52,7 +56,10 @@ internal static class ArchiveLogComparer
 
     /// <summary>Returns an entry's fingerprint, or the default if the entry is no longer in this log.</summary>
     internal static async Task<EntryMark> MarkAsync(
-        IArchivedGroup group, LogIndex index, CancellationToken cancellation)
+        IArchivedGroup group,
+        LogIndex index,
+        CancellationToken cancellation
+    )
     {
         if (index == default)
         {

@@ -9,7 +9,12 @@ namespace Graft.Archive;
 /// snapshot when one is due. The leader also deletes expired objects.
 /// </remarks>
 internal sealed class ArchiveMaintenance(
-    ArchiveLocation place, IArchivedGroup group, LogRetentionFloor needed, TimeSpan retention, TimeProvider time)
+    ArchiveLocation place,
+    IArchivedGroup group,
+    LogRetentionFloor needed,
+    TimeSpan retention,
+    TimeProvider time
+)
 {
     private static readonly TimeSpan IntervalMin = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan IntervalIfBusy = TimeSpan.FromMinutes(1);
@@ -60,7 +65,10 @@ internal sealed class ArchiveMaintenance(
 
     // Returns the delay until the next run.
     private async Task<TimeSpan> PollAsync(
-        DateTimeOffset now, Func<string, bool> isOwnTail, CancellationToken cancellation)
+        DateTimeOffset now,
+        Func<string, bool> isOwnTail,
+        CancellationToken cancellation
+    )
     {
         Inventory found = await place.ListAsync(group.Id, cancellation);
         GroupHistory? history = await CopyCheck.RunAsync(place, group, found, isOwnTail, cancellation);
@@ -104,9 +112,8 @@ internal sealed class ArchiveMaintenance(
         foreach (IndexRange gap in new IndexRange(there[0].First, there[^1].Last).Without(there))
         {
             LogIndex first = LogIndex.Max(gap.First, (await group.FindStartAsync(cancellation)).Next);
-            EntryMark before = first <= gap.Last
-                ? await ArchiveLogComparer.MarkAsync(group, first.Previous, cancellation)
-                : default;
+            EntryMark before =
+                first <= gap.Last ? await ArchiveLogComparer.MarkAsync(group, first.Previous, cancellation) : default;
             while (first <= gap.Last)
             {
                 EntryPage page = await group.ReadAsync(first, GroupProgress.SealBytes, cancellation);
@@ -118,7 +125,10 @@ internal sealed class ArchiveMaintenance(
 
                 await SealedSegmentStore.WriteSkipsAsync(place, group.Id, group.Epoch, entries, cancellation);
                 await SealedSegmentStore.SendAsync(
-                    place, new LogPart(group.Id, group.Epoch, before, entries), cancellation);
+                    place,
+                    new LogPart(group.Id, group.Epoch, before, entries),
+                    cancellation
+                );
                 (first, before) = (entries[^1].Id.Index.Next, EntryMark.Of(entries[^1]));
                 hasSent = true;
             }
@@ -148,9 +158,14 @@ internal sealed class ArchiveMaintenance(
 
         EntryId last = snapshot.Snapshot.Last;
         BaseName name = BaseName.Create(
-            place.Cluster, group.Id, epoch, last, await FindTimeAsync(last.Index, cancellation));
+            place.Cluster,
+            group.Id,
+            epoch,
+            last,
+            await FindTimeAsync(last.Index, cancellation)
+        );
         var upload = new BaseUpload(place.Store, name, place.Keys, snapshot);
-        for (int failed = 0; !upload.IsComplete;)
+        for (int failed = 0; !upload.IsComplete; )
         {
             try
             {
@@ -174,14 +189,21 @@ internal sealed class ArchiveMaintenance(
         first = LogIndex.Max(first, (await group.FindStartAsync(cancellation)).Next);
         EntryPage page = await group.ReadAsync(first, 1 << 20, cancellation);
         bool isWhole = page.Entries.Count > 0 && page.Entries[^1].Id.Index >= last;
-        return (isWhole
-            ? page.Entries.Where(entry => entry.Id.Index <= last)
-                .Max(static entry => EntryText.TimeOf(entry.Kind, entry.Payload))
-            : null) ?? time.GetUtcNow();
+        return (
+            isWhole
+                ? page
+                    .Entries.Where(entry => entry.Id.Index <= last)
+                    .Max(static entry => EntryText.TimeOf(entry.Kind, entry.Payload))
+                : null
+        ) ?? time.GetUtcNow();
     }
 
     private async Task CleanAsync(
-        Inventory found, DateTimeOffset since, Func<string, bool> isOwnTail, CancellationToken cancellation)
+        Inventory found,
+        DateTimeOffset since,
+        Func<string, bool> isOwnTail,
+        CancellationToken cancellation
+    )
     {
         foreach (string old in Retention.FindOld(found.Histories, group.Epoch, since))
         {
@@ -199,8 +221,12 @@ internal sealed class ArchiveMaintenance(
 
         foreach (StoredObject each in await place.Store.ListAllAsync(ObjectName.OfTails(place.Cluster), cancellation))
         {
-            if (ObjectName.Parse(each.Name) is TailName tail && now - tail.Time > TailAge && !isOwnTail(each.Name)
-                && (tail.Time < since || await IsSealedAsync(each.Name, found, cancellation)))
+            if (
+                ObjectName.Parse(each.Name) is TailName tail
+                && now - tail.Time > TailAge
+                && !isOwnTail(each.Name)
+                && (tail.Time < since || await IsSealedAsync(each.Name, found, cancellation))
+            )
             {
                 await place.DeleteAsync(each.Name, cancellation);
             }
@@ -211,8 +237,11 @@ internal sealed class ArchiveMaintenance(
     private async Task<bool> IsSealedAsync(string name, Inventory found, CancellationToken cancellation)
     {
         IReadOnlyList<LogRun> runs = await place.FindRunsAsync(name, cancellation);
-        return runs.Count > 0 && runs.All(run => run.Group == group.Id
-            && found.Histories.FirstOrDefault(each => each.Epoch == run.Epoch) is { } history
-            && new IndexRange(run.First, run.Last).Without(history.Logged).Count == 0);
+        return runs.Count > 0
+            && runs.All(run =>
+                run.Group == group.Id
+                && found.Histories.FirstOrDefault(each => each.Epoch == run.Epoch) is { } history
+                && new IndexRange(run.First, run.Last).Without(history.Logged).Count == 0
+            );
     }
 }

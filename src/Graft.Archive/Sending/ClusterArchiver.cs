@@ -51,7 +51,8 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         Func<IReadOnlyList<IArchivedGroup>> groups,
         LogRetentionFloor needed,
         ArchiverOptions options,
-        TimeProvider time)
+        TimeProvider time
+    )
     {
         (_place, _groups, _needed, _options, _time) = (place, groups, needed, options, time);
         (_tails, _refused) = (new TailSender(place, node, time), options.Refused);
@@ -82,16 +83,19 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                 return new(behind, refused.Since, refused.Why);
             }
 
-            (DateTimeOffset Since, string Why, bool HasWorked)? failure = _failures.Select(static each => each.Now)
-                .Where(static each => each is not null).MinBy(static each => each!.Value.Since);
+            (DateTimeOffset Since, string Why, bool HasWorked)? failure = _failures
+                .Select(static each => each.Now)
+                .Where(static each => each is not null)
+                .MinBy(static each => each!.Value.Since);
             return failure is var (begin, why, hasWorked) && (!hasWorked || now - begin >= ArchiveHealth.GracePeriod)
-                ? new(behind, begin, why)
+                    ? new(behind, begin, why)
                 : behind >= ArchiveHealth.GracePeriod
                     ? new(
                         behind,
                         since,
-                        $"{_place.Store.Location} takes the log more slowly than it grows, or doesn't answer.")
-                    : new(behind, null, "");
+                        $"{_place.Store.Location} takes the log more slowly than it grows, or doesn't answer."
+                    )
+                : new(behind, null, "");
         }
     }
 
@@ -107,10 +111,10 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         try
         {
             using var patience = new CancellationTokenSource(FinalUploadTimeout, _time);
-            while (Volatile.Read(ref _refused) is null
-                && await _tails.SendAsync([.. _senders.Values], static () => { }, patience.Token))
-            {
-            }
+            while (
+                Volatile.Read(ref _refused) is null
+                && await _tails.SendAsync([.. _senders.Values], static () => { }, patience.Token)
+            ) { }
         }
         catch (Exception unsent) when (unsent is OperationCanceledException || IsExpected(unsent))
         {
@@ -123,9 +127,15 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     // A separate method, because in an async one the analyzers demand CancelAsync, which leaves the current context.
     private void Cancel() => _ending.Cancel();
 
-    private static bool IsExpected(Exception failure) => failure is
-        ArchiveException or OtherWriterException or GraftException or SnapshotException or DiskException
-        or StorageFailedException or NotSupportedException;
+    private static bool IsExpected(Exception failure) =>
+        failure
+            is ArchiveException
+                or OtherWriterException
+                or GraftException
+                or SnapshotException
+                or DiskException
+                or StorageFailedException
+                or NotSupportedException;
 
     private async Task RepeatAsync(FailureWatch failures, Func<CancellationToken, Task<TimeSpan>> work)
     {
@@ -168,7 +178,8 @@ internal sealed class ClusterArchiver : IAsyncDisposable
 
     private void Refuse(OtherWriterException other)
     {
-        string why = $"{other.Message} This cluster archives nothing from now on. If this is the copy, such as a "
+        string why =
+            $"{other.Message} This cluster archives nothing from now on. If this is the copy, such as a "
             + "staging system, start its nodes with another --archive, or with none. If this is the original, stop the "
             + "copy, and start these nodes with a new --archive soon: what they write until then is in no archive.";
         var refusal = new Refusal(why, _time.GetUtcNow());
@@ -189,7 +200,8 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                 group.Id,
                 _senders.TryGetValue(group.Id, out GroupSender? known) && known.Epoch == group.Epoch
                     ? known
-                    : await GroupSender.BeginAsync(_place, group, _time, cancellation));
+                    : await GroupSender.BeginAsync(_place, group, _time, cancellation)
+            );
         }
 
         Volatile.Write(ref _senders, leading);
@@ -201,7 +213,8 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                 isWaiting = true;
                 Interlocked.CompareExchange(ref _waitingSince, begun.UtcTicks, 0);
             },
-            cancellation);
+            cancellation
+        );
         Volatile.Write(ref _waitingSince, isWaiting && hasMore ? begun.UtcTicks : 0);
         return hasMore ? TimeSpan.Zero : Interval;
     }
@@ -222,7 +235,9 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         {
             _nextComparison = _time.GetUtcNow() + ComparisonInterval;
             await _tails.CompareOthersAsync(
-                [.. _groups().Where(group => senders.ContainsKey(group.Id) && group.IsLeader)], cancellation);
+                [.. _groups().Where(group => senders.ContainsKey(group.Id) && group.IsLeader)],
+                cancellation
+            );
         }
 
         return Interval;

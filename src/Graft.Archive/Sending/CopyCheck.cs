@@ -27,14 +27,16 @@ internal static class CopyCheck
         IArchivedGroup group,
         Inventory found,
         Func<string, bool> isOwnTail,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         Epoch epoch = group.Epoch;
         GroupHistory? history = found.Histories.FirstOrDefault(each => each.Epoch == epoch);
-        List<StoredObject> tails =
-            await place.Store.ListAllAsync(ObjectName.OfTails(place.Cluster), cancellation);
+        List<StoredObject> tails = await place.Store.ListAllAsync(ObjectName.OfTails(place.Cluster), cancellation);
         List<string> names =
-            [.. tails.TakeLast(TailsCompared).Select(static tail => tail.Name).Where(name => !isOwnTail(name))];
+        [
+            .. tails.TakeLast(TailsCompared).Select(static tail => tail.Name).Where(name => !isOwnTail(name)),
+        ];
         if (history?.Pieces.MaxBy(static piece => piece.Last) is { } newest)
         {
             names.Add(newest.Object.ToString());
@@ -56,7 +58,8 @@ internal static class CopyCheck
         ArchiveLocation place,
         IReadOnlyList<IArchivedGroup> groups,
         IReadOnlyList<string> names,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         var runs = new List<(string Name, LogRun Run)>();
         foreach (string name in names)

@@ -31,10 +31,19 @@ internal sealed class GroupSender
     /// <exception cref="OtherWriterException">The archive has entries that this cluster doesn't.</exception>
     /// <exception cref="ArchiveException">The archive doesn't respond.</exception>
     internal static async Task<GroupSender> BeginAsync(
-        ArchiveLocation place, IArchivedGroup group, TimeProvider time, CancellationToken cancellation)
+        ArchiveLocation place,
+        IArchivedGroup group,
+        TimeProvider time,
+        CancellationToken cancellation
+    )
     {
         GroupHistory? history = await CopyCheck.RunAsync(
-            place, group, await place.ListAsync(group.Id, cancellation), static _ => false, cancellation);
+            place,
+            group,
+            await place.ListAsync(group.Id, cancellation),
+            static _ => false,
+            cancellation
+        );
         LogIndex start = await group.FindStartAsync(cancellation);
         LogIndex done = history?.LastLogged ?? default;
         LogIndex begin = LogIndex.Max(start, done);
@@ -107,7 +116,8 @@ internal sealed class GroupSender
                     Progress.RecordSealed(part, _time.GetUtcNow());
                 }
 
-                next = next is null || _time.GetUtcNow() >= end ? null
+                next =
+                    next is null || _time.GetUtcNow() >= end ? null
                     : await ReadAfterAsync(next.Entries[^1], cancellation) is { } more && more.Bytes > bytesMin ? more
                     : null;
             }
@@ -140,10 +150,12 @@ internal sealed class GroupSender
         Progress.RecordSealed(part, _time.GetUtcNow());
     }
 
-    private async Task<LogPart?> ReadAfterAsync(StoredEntry last, CancellationToken cancellation) => await TakeAsync(
-        EntryMark.Of(last),
-        await _group.ReadAsync(last.Id.Index.Next, GroupProgress.SealBytes, cancellation),
-        cancellation);
+    private async Task<LogPart?> ReadAfterAsync(StoredEntry last, CancellationToken cancellation) =>
+        await TakeAsync(
+            EntryMark.Of(last),
+            await _group.ReadAsync(last.Id.Index.Next, GroupProgress.SealBytes, cancellation),
+            cancellation
+        );
 
     private async Task<LogPart?> TakeAsync(EntryMark before, EntryPage page, CancellationToken cancellation)
     {

@@ -6,4 +6,5 @@ namespace Graft.Archive;
 /// </summary>
 internal sealed class OtherWriterException(string name)
     : Exception(
-        $"Another cluster with the same id writes to this archive: {name} has entries that aren't in this log.");
+        $"Another cluster with the same id writes to this archive: {name} has entries that aren't in this log."
+    );

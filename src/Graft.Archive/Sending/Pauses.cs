@@ -9,6 +9,5 @@ internal static class Pauses
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(15);
 
     /// <param name="failed">The number of consecutive failures.</param>
-    internal static TimeSpan After(int failed) =>
-        failed < 4 ? TimeSpan.FromSeconds(1 << failed) : Longest;
+    internal static TimeSpan After(int failed) => failed < 4 ? TimeSpan.FromSeconds(1 << failed) : Longest;
 }

@@ -15,10 +15,15 @@ internal static class Retention
     /// <param name="since">The oldest restore point to retain.</param>
     /// <returns>The object names, in the order in which to delete them.</returns>
     internal static IReadOnlyList<string> FindOld(
-        IReadOnlyList<GroupHistory> histories, Epoch epoch, DateTimeOffset since)
+        IReadOnlyList<GroupHistory> histories,
+        Epoch epoch,
+        DateTimeOffset since
+    )
     {
-        if (histories.FirstOrDefault(each => each.Epoch == epoch) is not { } current
-            || FindFirst(current, since) is not { } first)
+        if (
+            histories.FirstOrDefault(each => each.Epoch == epoch) is not { } current
+            || FindFirst(current, since) is not { } first
+        )
         {
             return [];
         }
@@ -27,9 +32,12 @@ internal static class Retention
         GroupHistory[] earlier = [.. histories.Where(each => each.Epoch.Number < epoch.Number && each.Time < since)];
         return
         [
-            .. earlier.SelectMany(static each => each.Bases).Concat(current.Bases.Where(each => each.Last < first.Last))
+            .. earlier
+                .SelectMany(static each => each.Bases)
+                .Concat(current.Bases.Where(each => each.Last < first.Last))
                 .SelectMany(NamesOf),
-            .. earlier.SelectMany(static each => each.Pieces)
+            .. earlier
+                .SelectMany(static each => each.Pieces)
                 .Concat(current.Pieces.Where(piece => piece.Last <= first.Last))
                 .Select(static piece => piece.Object.ToString()),
         ];
@@ -55,6 +63,10 @@ internal static class Retention
 
     // Delete the last part first, because it is what makes a base snapshot valid.
     private static IEnumerable<string> NamesOf(ArchivedBase old) =>
-        Enumerable.Range(0, old.Parts).Reverse().Select(number =>
-            new BasePartName(old.Name, number, number == old.Parts - 1 ? old.FileBytes : null).ToString());
+        Enumerable
+            .Range(0, old.Parts)
+            .Reverse()
+            .Select(number =>
+                new BasePartName(old.Name, number, number == old.Parts - 1 ? old.FileBytes : null).ToString()
+            );
 }

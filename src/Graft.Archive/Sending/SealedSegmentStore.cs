@@ -18,8 +18,12 @@ internal static class SealedSegmentStore
         }
 
         // Every object has its own salt, so different bytes don't imply different entries. Compare the digests.
-        IReadOnlyList<LogRun> there =
-            await LogObject.ReadRunsAsync(place.Store, name.ToString(), place.Keys, cancellation);
+        IReadOnlyList<LogRun> there = await LogObject.ReadRunsAsync(
+            place.Store,
+            name.ToString(),
+            place.Keys,
+            cancellation
+        );
         if (there[0].Digest != part.Run.Digest)
         {
             throw new OtherWriterException(name.ToString());
@@ -35,7 +39,8 @@ internal static class SealedSegmentStore
         GroupId group,
         Epoch epoch,
         IReadOnlyList<StoredEntry> entries,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         foreach (StoredEntry entry in entries)
         {

@@ -36,7 +36,10 @@ internal sealed class TailSender(ArchiveLocation place, NodeId node, TimeProvide
     /// <param name="cancellation">Cancels the upload.</param>
     /// <returns>Whether more entries may be waiting.</returns>
     internal async Task<bool> SendAsync(
-        IReadOnlyCollection<GroupSender> senders, Action waiting, CancellationToken cancellation)
+        IReadOnlyCollection<GroupSender> senders,
+        Action waiting,
+        CancellationToken cancellation
+    )
     {
         var parts = new List<(GroupSender Sender, LogPart Part)>();
         long bytes = 0;
@@ -87,15 +90,20 @@ internal sealed class TailSender(ArchiveLocation place, NodeId node, TimeProvide
 
     /// <summary>Deletes the tails whose entries are all in sealed segments.</summary>
     internal async Task DeleteSealedAsync(
-        IReadOnlyDictionary<GroupId, GroupSender> senders, CancellationToken cancellation)
+        IReadOnlyDictionary<GroupId, GroupSender> senders,
+        CancellationToken cancellation
+    )
     {
         string[] done;
         lock (_gate)
         {
             done =
             [
-                .. _own.Where(tail => tail.Value.All(run =>
-                    senders.TryGetValue(run.Group, out GroupSender? sender) && sender.Progress.Covers(run)))
+                .. _own.Where(tail =>
+                        tail.Value.All(run =>
+                            senders.TryGetValue(run.Group, out GroupSender? sender) && sender.Progress.Covers(run)
+                        )
+                    )
                     .Select(static tail => tail.Key),
             ];
         }
@@ -128,7 +136,10 @@ internal sealed class TailSender(ArchiveLocation place, NodeId node, TimeProvide
 
         string prefix = ObjectName.OfTails(place.Cluster);
         List<StoredObject> tails = await place.Store.ListAllAsync(
-            prefix, cancellation, after: $"{prefix}{NameText.Of(time.GetUtcNow() - ClockSkewMax)}");
+            prefix,
+            cancellation,
+            after: $"{prefix}{NameText.Of(time.GetUtcNow() - ClockSkewMax)}"
+        );
         HashSet<string> listed = tails.Select(static tail => tail.Name).ToHashSet(StringComparer.Ordinal);
         string[] others;
         lock (_gate)

@@ -5,7 +5,11 @@ internal static class ArchiveStoreExtensions
 {
     /// <summary>Lists all objects whose names have a prefix, optionally starting after a given name.</summary>
     internal static async Task<List<StoredObject>> ListAllAsync(
-        this IArchiveStore store, string prefix, CancellationToken cancellation, string after = "")
+        this IArchiveStore store,
+        string prefix,
+        CancellationToken cancellation,
+        string after = ""
+    )
     {
         var all = new List<StoredObject>();
         ObjectPage page;
@@ -13,8 +17,7 @@ internal static class ArchiveStoreExtensions
         {
             page = await store.ListAsync(prefix, all.Count == 0 ? after : all[^1].Name, cancellation);
             all.AddRange(page.Objects);
-        }
-        while (!page.IsLast && page.Objects.Count > 0);
+        } while (!page.IsLast && page.Objects.Count > 0);
 
         return all;
     }

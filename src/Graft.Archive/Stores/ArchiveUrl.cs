@@ -50,7 +50,8 @@ internal abstract partial record ArchiveUrl
             options[pair[0]] = Uri.UnescapeDataString(pair[1]);
         }
 
-        complaint = !Bucket().IsMatch(path[0]) ? $"'{text}' names no bucket. Write s3://BUCKET/PREFIX."
+        complaint =
+            !Bucket().IsMatch(path[0]) ? $"'{text}' names no bucket. Write s3://BUCKET/PREFIX."
             : !Prefix().IsMatch(prefix) ? $"The prefix '{prefix}' may have letters, digits and . _ - / only."
             : options.TryGetValue("endpoint", out string? endpoint) && !IsEndpoint(endpoint)
                 ? "The endpoint is no address. Write endpoint=https://HOST:PORT, without a name or a password."
@@ -61,7 +62,8 @@ internal abstract partial record ArchiveUrl
                 prefix,
                 options.GetValueOrDefault("region"),
                 options.GetValueOrDefault("endpoint"),
-                options.GetValueOrDefault("credentials"))
+                options.GetValueOrDefault("credentials")
+            )
             : null;
     }
 
@@ -95,8 +97,8 @@ internal sealed record FolderUrl(string Path) : ArchiveUrl
 /// <param name="Credentials">
 /// The path of a credentials file, or <see cref="MachineCredentials"/>. Null to use environment variables.
 /// </param>
-internal sealed record BucketUrl(
-    string Bucket, string Prefix, string? Region, string? Endpoint, string? Credentials) : ArchiveUrl
+internal sealed record BucketUrl(string Bucket, string Prefix, string? Region, string? Endpoint, string? Credentials)
+    : ArchiveUrl
 {
     /// <summary>
     /// The value of <see cref="Credentials"/> that lets the AWS SDK search for credentials itself. That search contacts

@@ -30,7 +30,8 @@ internal sealed class FolderCalls(string place, TimeProvider time) : IDisposable
             throw new ArchiveException(
                 ArchiveError.Slow,
                 $"{place} hasn't answered for {CallTimeout.TotalSeconds:0} s. "
-                + "Is its disk or its file server all right?")
+                    + "Is its disk or its file server all right?"
+            )
             {
                 Object = name,
             };
@@ -44,39 +45,50 @@ internal sealed class FolderCalls(string place, TimeProvider time) : IDisposable
     public void Dispose() => _free.Dispose();
 
 #pragma warning disable RS0030 // A hung disk must not block the node. Simulations use a different store.
-    private Task<T> RunAndFreeAsync<T>(Func<T> call) => Task.Run(() =>
-    {
-        try
-        {
-            return call();
-        }
-        finally
+    private Task<T> RunAndFreeAsync<T>(Func<T> call) =>
+        Task.Run(() =>
         {
             try
             {
-                _free.Release();
+                return call();
             }
-            catch (ObjectDisposedException)
+            finally
             {
-                // The store was disposed while this call was hung.
+                try
+                {
+                    _free.Release();
+                }
+                catch (ObjectDisposedException)
+                {
+                    // The store was disposed while this call was hung.
+                }
             }
-        }
-    });
+        });
 #pragma warning restore RS0030
 
-    private ArchiveException Explain(string name, DiskException failed) => failed.Error switch
-    {
-        DiskError.NotFound => ArchiveException.NotFound(place, name, failed),
-        DiskError.NoSpace => New(
-            ArchiveError.Full, $"{place} has no space left. Free some, or give it a larger disk.", name, failed),
-        DiskError.Denied => New(
-            ArchiveError.Refused,
-            $"Graft may not write to {place}. Give the folder to the user that runs Graft. {failed.Message}",
-            name,
-            failed),
-        _ => New(
-            ArchiveError.Away, $"{place} can't be read or written. Look at its disk. {failed.Message}", name, failed),
-    };
+    private ArchiveException Explain(string name, DiskException failed) =>
+        failed.Error switch
+        {
+            DiskError.NotFound => ArchiveException.NotFound(place, name, failed),
+            DiskError.NoSpace => New(
+                ArchiveError.Full,
+                $"{place} has no space left. Free some, or give it a larger disk.",
+                name,
+                failed
+            ),
+            DiskError.Denied => New(
+                ArchiveError.Refused,
+                $"Graft may not write to {place}. Give the folder to the user that runs Graft. {failed.Message}",
+                name,
+                failed
+            ),
+            _ => New(
+                ArchiveError.Away,
+                $"{place} can't be read or written. Look at its disk. {failed.Message}",
+                name,
+                failed
+            ),
+        };
 
     private static ArchiveException New(ArchiveError error, string message, string name, DiskException failed) =>
         new(error, message, failed) { Object = name };

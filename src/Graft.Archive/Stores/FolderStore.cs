@@ -32,9 +32,7 @@ internal sealed class FolderStore : IArchiveStore
 
     /// <summary>Creates the store without accessing the directory.</summary>
     internal FolderStore(string path, TimeProvider time)
-        : this(path, () => OpenFolder(path), time)
-    {
-    }
+        : this(path, () => OpenFolder(path), time) { }
 
     /// <summary>Creates a store on a custom disk, which is opened anew for each call.</summary>
     internal FolderStore(string place, Func<IDisk> open, TimeProvider time)
@@ -45,8 +43,7 @@ internal sealed class FolderStore : IArchiveStore
 
     public string Location { get; }
 
-    public async Task<PutOutcome> PutAsync(
-        string name, ReadOnlyMemory<byte> content, CancellationToken cancellation)
+    public async Task<PutOutcome> PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellation)
     {
         long begun = _time.GetTimestamp();
         while (true)
@@ -61,22 +58,27 @@ internal sealed class FolderStore : IArchiveStore
             {
                 throw new ArchiveException(
                     ArchiveError.Slow,
-                    $"Another process has been writing to {Location} for too long.") { Object = name };
+                    $"Another process has been writing to {Location} for too long."
+                )
+                {
+                    Object = name,
+                };
             }
 
             await Task.Delay(LockRetry, _time, cancellation);
         }
     }
 
-    public Task<ReadOnlyMemory<byte>> ReadAsync(
-        string name, long offset, int count, CancellationToken cancellation) => _calls.RunAsync(
+    public Task<ReadOnlyMemory<byte>> ReadAsync(string name, long offset, int count, CancellationToken cancellation) =>
+        _calls.RunAsync(
             name,
             () =>
             {
                 using IDiskFile file = Open().Open(name, DiskAccess.Read);
                 return ReadFrom(file, offset, count);
             },
-            cancellation);
+            cancellation
+        );
 
     public Task<ObjectPage> ListAsync(string prefix, string after, CancellationToken cancellation) =>
         _calls.RunAsync(
@@ -88,29 +90,35 @@ internal sealed class FolderStore : IArchiveStore
                 bool isLast = FolderWalk.Add(disk, "", prefix, after, PageObjects, found);
                 return new ObjectPage(found, isLast);
             },
-            cancellation);
+            cancellation
+        );
 
-    public Task DeleteAsync(string name, CancellationToken cancellation) => _calls.RunAsync(
-        name,
-        () =>
-        {
-            IDisk disk = Open();
-            if (disk.FileExists(name))
+    public Task DeleteAsync(string name, CancellationToken cancellation) =>
+        _calls.RunAsync(
+            name,
+            () =>
             {
-                disk.Delete(name);
-                disk.FlushDirectory(DirectoryOf(name));
-            }
+                IDisk disk = Open();
+                if (disk.FileExists(name))
+                {
+                    disk.Delete(name);
+                    disk.FlushDirectory(DirectoryOf(name));
+                }
 
-            return true;
-        },
-        cancellation);
+                return true;
+            },
+            cancellation
+        );
 
     public void Dispose() => _calls.Dispose();
 
-    private static FileDisk OpenFolder(string path) => Directory.Exists(path)
-        ? new FileDisk(path)
-        : throw new ArchiveException(
-            ArchiveError.Away, $"There is no folder {path}. Create it, or mount the disk that has it.");
+    private static FileDisk OpenFolder(string path) =>
+        Directory.Exists(path)
+            ? new FileDisk(path)
+            : throw new ArchiveException(
+                ArchiveError.Away,
+                $"There is no folder {path}. Create it, or mount the disk that has it."
+            );
 
     private IDisk Open()
     {
@@ -122,7 +130,8 @@ internal sealed class FolderStore : IArchiveStore
             throw new ArchiveException(
                 ArchiveError.Away,
                 $"{Location} had an archive, and is empty now. Mount the disk that has it. If the archive is to begin "
-                + "anew there, restart all nodes, one after the other.");
+                    + "anew there, restart all nodes, one after the other."
+            );
         }
 
         _isKnown = isKnown;
@@ -182,6 +191,5 @@ internal sealed class FolderStore : IArchiveStore
         return bytes.AsMemory(0, file.ReadAll(bytes, offset));
     }
 
-    private static string DirectoryOf(string path) =>
-        path.LastIndexOf('/') is >= 0 and int end ? path[..end] : "";
+    private static string DirectoryOf(string path) => path.LastIndexOf('/') is >= 0 and int end ? path[..end] : "";
 }

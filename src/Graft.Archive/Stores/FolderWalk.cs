@@ -8,7 +8,13 @@ internal static class FolderWalk
     /// <summary>Adds the files under a directory whose paths have a prefix and sort after a given path.</summary>
     /// <returns>False if there may be more than <paramref name="most"/>.</returns>
     internal static bool Add(
-        IDisk disk, string directory, string prefix, string after, int most, List<StoredObject> found)
+        IDisk disk,
+        string directory,
+        string prefix,
+        string after,
+        int most,
+        List<StoredObject> found
+    )
     {
         string above = directory.Length == 0 ? "" : $"{directory}/";
 

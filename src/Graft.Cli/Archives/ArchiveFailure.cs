@@ -22,23 +22,26 @@ internal static class ArchiveFailure
         }
     }
 
-    internal static Failure Of(ArchiveException failed) => new(
-        failed.Error switch
+    internal static Failure Of(ArchiveException failed) =>
+        new(
+            failed.Error switch
+            {
+                ArchiveError.Away or ArchiveError.Slow => FailureCode.Unreachable,
+                ArchiveError.Refused => FailureCode.Auth,
+                ArchiveError.WrongKey => FailureCode.Refused,
+                ArchiveError.Newer => FailureCode.Incompatible,
+                _ => FailureCode.Error,
+            },
+            "the archive can't be read"
+        )
         {
-            ArchiveError.Away or ArchiveError.Slow => FailureCode.Unreachable,
-            ArchiveError.Refused => FailureCode.Auth,
-            ArchiveError.WrongKey => FailureCode.Refused,
-            ArchiveError.Newer => FailureCode.Incompatible,
-            _ => FailureCode.Error,
-        },
-        "the archive can't be read")
-    {
-        Facts = [failed.Message.TrimEnd('.')],
-        IsRetryable = failed.Error is ArchiveError.Away or ArchiveError.Slow,
-        Hints = failed.Error == ArchiveError.WrongKey
-            ? ["add --archive-key FILE, with the file that the nodes have"]
-            : [],
-    };
+            Facts = [failed.Message.TrimEnd('.')],
+            IsRetryable = failed.Error is ArchiveError.Away or ArchiveError.Slow,
+            Hints =
+                failed.Error == ArchiveError.WrongKey
+                    ? ["add --archive-key FILE, with the file that the nodes have"]
+                    : [],
+        };
 
     /// <summary>Creates the failure for an archive that contains the newest writes but cannot restore them.</summary>
     internal static Failure OfLostEnd(OpenArchive archive, LogIndex restored, LogIndex end) =>
@@ -58,9 +61,11 @@ internal static class ArchiveFailure
     {
         for (Exception? cause = failed; cause is not null; cause = cause.InnerException)
         {
-            if (cause is DiskException { Error: DiskError.NoSpace }
+            if (
+                cause is DiskException { Error: DiskError.NoSpace }
                 || cause.Message.Contains("disk is full", StringComparison.OrdinalIgnoreCase)
-                || cause.Message.Contains("No space left", StringComparison.OrdinalIgnoreCase))
+                || cause.Message.Contains("No space left", StringComparison.OrdinalIgnoreCase)
+            )
             {
                 return true;
             }
@@ -89,42 +94,46 @@ internal static class ArchiveFailure
             ],
         };
 
-    private static Failure? Of(Exception failed, OpenArchive archive) => failed switch
-    {
-        ArchiveException unread => Of(unread),
-        OtherLibraryException other => OfLibrary(other, archive),
-        OtherStateException => new Failure(FailureCode.Findings, "the restored database isn't what the nodes had")
+    private static Failure? Of(Exception failed, OpenArchive archive) =>
+        failed switch
         {
-            Facts = [failed.Message.TrimEnd('.')],
-            Hints = ["graft backup FILE, for a copy that doesn't depend on the archive", "graft doctor"],
-        },
-        MissingMomentException missing => MomentText.Describe(missing, archive),
-        _ when IsFull(failed) => new Failure(FailureCode.Error, "the disk is full, so nothing was restored")
-        {
-            Facts =
-            [
-                "a restore needs room for about four databases, beside the file of --to. Without --to it's in the "
-                    + "directory for temporary files",
-            ],
-            Hints = ["TMPDIR=DIRECTORY graft ..., for another directory for temporary files"],
-        },
-        OperationCanceledException => new Failure(FailureCode.Interrupted, "interrupted; nothing was changed"),
+            ArchiveException unread => Of(unread),
+            OtherLibraryException other => OfLibrary(other, archive),
+            OtherStateException => new Failure(FailureCode.Findings, "the restored database isn't what the nodes had")
+            {
+                Facts = [failed.Message.TrimEnd('.')],
+                Hints = ["graft backup FILE, for a copy that doesn't depend on the archive", "graft doctor"],
+            },
+            MissingMomentException missing => MomentText.Describe(missing, archive),
+            _ when IsFull(failed) => new Failure(FailureCode.Error, "the disk is full, so nothing was restored")
+            {
+                Facts =
+                [
+                    "a restore needs room for about four databases, beside the file of --to. Without --to it's in the "
+                        + "directory for temporary files",
+                ],
+                Hints = ["TMPDIR=DIRECTORY graft ..., for another directory for temporary files"],
+            },
+            OperationCanceledException => new Failure(FailureCode.Interrupted, "interrupted; nothing was changed"),
 
-        // Replay halted on an entry that the nodes applied successfully.
-        ApplyHaltedException halted => new Failure(FailureCode.Incompatible, "the log can't be replayed to the end")
-        {
-            Facts =
-            [
-                $"it stops at entry {Words.Number(halted.Index.Value)}",
-                (halted.InnerException ?? halted).Message.TrimEnd('.'),
-                "graft has to be the version that the nodes had",
-            ],
-        },
-        QueryFailedException or SqliteLibraryException or InvalidDataException or IOException
+            // Replay halted on an entry that the nodes applied successfully.
+            ApplyHaltedException halted => new Failure(FailureCode.Incompatible, "the log can't be replayed to the end")
+            {
+                Facts =
+                [
+                    $"it stops at entry {Words.Number(halted.Index.Value)}",
+                    (halted.InnerException ?? halted).Message.TrimEnd('.'),
+                    "graft has to be the version that the nodes had",
+                ],
+            },
+            QueryFailedException
+            or SqliteLibraryException
+            or InvalidDataException
+            or IOException
             or UnauthorizedAccessException => new Failure(FailureCode.Error, "the database can't be restored")
             {
                 Facts = [failed.Message.TrimEnd('.')],
             },
-        _ => null,
-    };
+            _ => null,
+        };
 }

@@ -61,23 +61,31 @@ internal sealed class ArchiveInput
     /// No cluster matches, or the archive has several and none was specified.
     /// </exception>
     internal async Task<GroupSource> FindAsync(
-        Invocation run, OpenArchive archive, CancellationToken cancellation, ClusterId? running = null)
+        Invocation run,
+        OpenArchive archive,
+        CancellationToken cancellation,
+        ClusterId? running = null
+    )
     {
         IReadOnlyList<ClusterId> there = await archive.ListAsync(cancellation);
         string? typed = run.Typed.GetValue(_id) ?? running?.ToString();
         ClusterId[] meant = [.. there.Where(id => typed is null || IsNamed(id, typed))];
         return meant is [var only]
             ? new GroupSource(archive.Store, archive.Keys, only, GraftNode.DefaultGroup)
-            : throw new FailureException(new Failure(
-                FailureCode.Usage,
-                meant.Length == 0 ? $"the archive has nothing of cluster {typed}" : "several clusters use this archive")
-            {
-                Facts = [$"it has: {string.Join(", ", there)}"],
-                Hints = [$"graft archive {ShellWord.Of(archive.Url)}", $"add --cluster-id {there[0]}"],
-            });
+            : throw new FailureException(
+                new Failure(
+                    FailureCode.Usage,
+                    meant.Length == 0
+                        ? $"the archive has nothing of cluster {typed}"
+                        : "several clusters use this archive"
+                )
+                {
+                    Facts = [$"it has: {string.Join(", ", there)}"],
+                    Hints = [$"graft archive {ShellWord.Of(archive.Url)}", $"add --cluster-id {there[0]}"],
+                }
+            );
     }
 
     // Accepts the display form (c41f) and the form used in object names.
-    private static bool IsNamed(ClusterId id, string typed) =>
-        typed == id.ToString() || typed == NameText.Of(id.Value);
+    private static bool IsNamed(ClusterId id, string typed) => typed == id.ToString() || typed == NameText.Of(id.Value);
 }

@@ -7,32 +7,47 @@ namespace Graft.Cli;
 /// <param name="IsThere">Whether the range can be restored.</param>
 /// <param name="Since">The time of the first restore point, or null if unknown.</param>
 /// <param name="Until">The time of the last restore point, or null if unknown.</param>
-internal sealed record ArchivedMoments(
-    IndexRange Entries, bool IsThere, DateTimeOffset? Since, DateTimeOffset? Until)
+internal sealed record ArchivedMoments(IndexRange Entries, bool IsThere, DateTimeOffset? Since, DateTimeOffset? Until)
 {
     /// <summary>Returns the restorable and missing ranges of a group, in log order.</summary>
     internal static async Task<IReadOnlyList<ArchivedMoments>> ReadAsync(
-        OpenArchive archive, GroupHistory history, CancellationToken cancellation)
+        OpenArchive archive,
+        GroupHistory history,
+        CancellationToken cancellation
+    )
     {
         var all = new List<ArchivedMoments>();
         foreach (IndexRange range in history.Restorable)
         {
-            all.Add(new(
-                range,
-                IsThere: true,
-                await FindFirstAsync(archive, history, range, cancellation),
-                TimesIn(history, range).Max()));
+            all.Add(
+                new(
+                    range,
+                    IsThere: true,
+                    await FindFirstAsync(archive, history, range, cancellation),
+                    TimesIn(history, range).Max()
+                )
+            );
         }
 
-        all.AddRange(history.Missing.Select(static gap =>
-            new ArchivedMoments(gap.Entries, IsThere: false, Known(gap.After), Known(gap.Before))));
+        all.AddRange(
+            history.Missing.Select(static gap => new ArchivedMoments(
+                gap.Entries,
+                IsThere: false,
+                Known(gap.After),
+                Known(gap.Before)
+            ))
+        );
         return [.. all.OrderBy(static moments => moments.Entries.First)];
     }
 
     // If the range starts at a base snapshot, the time is in the snapshot's name. If it starts at the first log entry,
     // read the time from the log.
     private static async Task<DateTimeOffset?> FindFirstAsync(
-        OpenArchive archive, GroupHistory history, IndexRange range, CancellationToken cancellation)
+        OpenArchive archive,
+        GroupHistory history,
+        IndexRange range,
+        CancellationToken cancellation
+    )
     {
         if (history.Bases.FirstOrDefault(each => each.Last == range.First) is { } begin)
         {
@@ -47,7 +62,11 @@ internal sealed record ArchivedMoments(
         try
         {
             using LogObject log = await LogObject.OpenAsync(
-                archive.Store, first.Object.ToString(), archive.Keys, cancellation);
+                archive.Store,
+                first.Object.ToString(),
+                archive.Keys,
+                cancellation
+            );
             while (await log.ReadAsync(cancellation) is { } entry)
             {
                 if (log.Run.Group == history.Group && EntryText.TimeOf(entry.Kind, entry.Payload) is { } time)
@@ -66,10 +85,12 @@ internal sealed record ArchivedMoments(
     }
 
     private static IEnumerable<DateTimeOffset?> TimesIn(GroupHistory history, IndexRange range) =>
-        history.Pieces.Where(piece => piece.First <= range.Last && piece.Last >= range.First)
+        history
+            .Pieces.Where(piece => piece.First <= range.Last && piece.Last >= range.First)
             .Select(static piece => Known(piece.Time))
-            .Concat(history.Bases.Where(each => range.Contains(each.Last))
-                .Select(static each => Known(each.Name.Time)));
+            .Concat(
+                history.Bases.Where(each => range.Contains(each.Last)).Select(static each => Known(each.Name.Time))
+            );
 
     // Year 1 marks entries without a timestamp.
     private static DateTimeOffset? Known(DateTimeOffset? time) => time is { Year: > 1 } ? time : null;

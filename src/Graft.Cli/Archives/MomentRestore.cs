@@ -44,7 +44,9 @@ internal sealed class MomentRestore
         return typed is null || !File.Exists(given)
             ? typed is not null || ArchiveInput.IsArchive(given)
             : throw Failure.Usage(
-                $"{typed.Name} is for archives, and '{given}' is a file", "graft help continuous-backup");
+                $"{typed.Name} is for archives, and '{given}' is a file",
+                "graft help continuous-backup"
+            );
     }
 
     /// <summary>Whether to restore to a file only, leaving the cluster unchanged.</summary>
@@ -56,25 +58,31 @@ internal sealed class MomentRestore
         string path = run.Typed.GetValue(_to)!;
         Backup.ThrowIfExists(path, replaces: false, "name another one; nothing was written");
         RestoredDatabase made = await WriteAsync(run, url, path, cancellation);
-        await run.Terminal.Out.WriteAsync(run.IsJson
-            ? JsonText.OfKind("RestoredMoment", json =>
-            {
-                json.WriteString("file", path);
-                json.WriteNumber("bytes", made.Database.Bytes);
-                json.WriteNumber("tables", made.Database.Tables.Count);
-                json.WriteNumber("rows", made.Database.Rows);
-                json.WriteString("cluster", made.Source.Cluster.ToString());
-                json.WriteNumber("entry", made.Last.Value);
-                json.WriteString("time", MomentText.ForScripts(made.Time));
-                json.WriteBoolean("archiveEnds", made.IsEnd);
-            })
-            : run.IsQuiet ? "" : $"{path}  {made.Database.Summary}\nit has {made.Place}\n");
+        await run.Terminal.Out.WriteAsync(
+            run.IsJson ? JsonText.OfKind("RestoredMoment", json =>
+                {
+                    json.WriteString("file", path);
+                    json.WriteNumber("bytes", made.Database.Bytes);
+                    json.WriteNumber("tables", made.Database.Tables.Count);
+                    json.WriteNumber("rows", made.Database.Rows);
+                    json.WriteString("cluster", made.Source.Cluster.ToString());
+                    json.WriteNumber("entry", made.Last.Value);
+                    json.WriteString("time", MomentText.ForScripts(made.Time));
+                    json.WriteBoolean("archiveEnds", made.IsEnd);
+                })
+            : run.IsQuiet ? ""
+            : $"{path}  {made.Database.Summary}\nit has {made.Place}\n"
+        );
         return 0;
     }
 
     /// <summary>Restores the selected restore point to the given path.</summary>
     internal async Task<RestoredDatabase> WriteAsync(
-        Invocation run, string url, string path, CancellationToken cancellation)
+        Invocation run,
+        string url,
+        string path,
+        CancellationToken cancellation
+    )
     {
         RestorePoint moment = MomentText.Read(run, _before, _at);
         using OpenArchive archive = _input.Open(run, url);

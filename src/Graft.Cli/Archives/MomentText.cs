@@ -8,8 +8,8 @@ namespace Graft.Cli;
 /// <summary>Parses and formats archive restore points.</summary>
 internal static class MomentText
 {
-    private const string Expected = "a time such as \"2026-05-03 14:02\" or \"yesterday 14:02\", which is UTC, "
-        + "or 2h for two hours ago";
+    private const string Expected =
+        "a time such as \"2026-05-03 14:02\" or \"yesterday 14:02\", which is UTC, " + "or 2h for two hours ago";
 
     // The allowed clock skew between this machine and the nodes.
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(10);
@@ -43,8 +43,11 @@ internal static class MomentText
 
         // Reject future times. Otherwise a user east of UTC who enters local time would get the newest restore point,
         // including the mistake they want to undo.
-        return time <= now + MaxClockSkew ? time : throw Failure.Usage(
-            $"{source}: {Of(time)} is still to come. It's {Of(now)} now, and a time without a zone is UTC");
+        return time <= now + MaxClockSkew
+            ? time
+            : throw Failure.Usage(
+                $"{source}: {Of(time)} is still to come. It's {Of(now)} now, and a time without a zone is UTC"
+            );
     }
 
     /// <summary>Explains why a restore point is unavailable, and lists the nearest available ones.</summary>
@@ -61,12 +64,20 @@ internal static class MomentText
             };
         }
 
-        LogIndex? earlier = missing.Answer.Obstacle == RestoreObstacle.TooOld ? null
-            : there.Where(range => gap is null || range.Last < gap.Value.First)
-                .Select(static range => (LogIndex?)range.Last).Max();
-        LogIndex? later = missing.Answer.Obstacle == RestoreObstacle.NotYet ? null
-            : there.Where(range => gap is null || range.First > gap.Value.Last)
-                .Select(static range => (LogIndex?)range.First).Min();
+        LogIndex? earlier =
+            missing.Answer.Obstacle == RestoreObstacle.TooOld
+                ? null
+                : there
+                    .Where(range => gap is null || range.Last < gap.Value.First)
+                    .Select(static range => (LogIndex?)range.Last)
+                    .Max();
+        LogIndex? later =
+            missing.Answer.Obstacle == RestoreObstacle.NotYet
+                ? null
+                : there
+                    .Where(range => gap is null || range.First > gap.Value.Last)
+                    .Select(static range => (LogIndex?)range.First)
+                    .Min();
         if (missing.Answer.Obstacle == RestoreObstacle.TooOld && later?.Value == 1)
         {
             return new Failure(FailureCode.Refused, "the database didn't exist yet at that time")
@@ -86,34 +97,38 @@ internal static class MomentText
             ],
             Hints =
             [
-                .. new[] { earlier, later }.OfType<LogIndex>().Select(entry =>
-                    $"graft restore {ShellWord.Of(archive.Url)} --before {entry.Next.Value} --to FILE"),
+                .. new[] { earlier, later }
+                    .OfType<LogIndex>()
+                    .Select(entry =>
+                        $"graft restore {ShellWord.Of(archive.Url)} --before {entry.Next.Value} --to FILE"
+                    ),
                 $"graft archive {ShellWord.Of(archive.Url)}",
             ],
         };
     }
 
-    private static string WhyNot(RestoreAnswer answer) => answer switch
-    {
-        { Obstacle: RestoreObstacle.TooOld } => "the archive doesn't go back so far",
-        { Missing: { Lacking: [var first, ..] } gap } =>
-            $"the archive lacks {Describe(first)}{Between(gap)}, so this moment can't be restored",
-        { Missing: { } gap } =>
-            $"the archive lacks a snapshot before entry {Words.Number(gap.Entries.First.Value)}, "
-            + "so this moment can't be restored",
-        _ => "the archive doesn't go so far yet",
-    };
+    private static string WhyNot(RestoreAnswer answer) =>
+        answer switch
+        {
+            { Obstacle: RestoreObstacle.TooOld } => "the archive doesn't go back so far",
+            { Missing: { Lacking: [var first, ..] } gap } =>
+                $"the archive lacks {Describe(first)}{Between(gap)}, so this moment can't be restored",
+            { Missing: { } gap } =>
+                $"the archive lacks a snapshot before entry {Words.Number(gap.Entries.First.Value)}, "
+                    + "so this moment can't be restored",
+            _ => "the archive doesn't go so far yet",
+        };
 
     private static string Between(MissingMoments gap) =>
         gap is { After: { Year: > 1 } after, Before: { } before } ? $", written from {Of(after)} to {Of(before)}" : "";
 
-    private static string Describe(IndexRange range) => range.First == range.Last
-        ? $"entry {Words.Number(range.First.Value)}"
-        : $"entries {Words.Number(range.First.Value)} - {Words.Number(range.Last.Value)}";
+    private static string Describe(IndexRange range) =>
+        range.First == range.Last
+            ? $"entry {Words.Number(range.First.Value)}"
+            : $"entries {Words.Number(range.First.Value)} - {Words.Number(range.Last.Value)}";
 
-    private static IEnumerable<string> Nearest(string side, LogIndex? entry) => entry is { } there
-        ? [$"the nearest moment {side} it: after entry {Words.Number(there.Value)}"]
-        : [];
+    private static IEnumerable<string> Nearest(string side, LogIndex? entry) =>
+        entry is { } there ? [$"the nearest moment {side} it: after entry {Words.Number(there.Value)}"] : [];
 
     /// <returns>Null if the value is not in a supported format.</returns>
     internal static DateTimeOffset? Parse(string text, DateTimeOffset now)
@@ -126,16 +141,29 @@ internal static class MomentText
         }
 
         string[] words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        if (words is ["today" or "yesterday", _] or [_]
+        if (
+            words is ["today" or "yesterday", _] or [_]
             && TimeOnly.TryParseExact(
-                words[^1], ["H:mm", "H:mm:ss"], CultureInfo.InvariantCulture, DateTimeStyles.None, out TimeOnly clock))
+                words[^1],
+                ["H:mm", "H:mm:ss"],
+                CultureInfo.InvariantCulture,
+                DateTimeStyles.None,
+                out TimeOnly clock
+            )
+        )
         {
             var today = new DateTimeOffset(now.UtcDateTime.Date + clock.ToTimeSpan(), TimeSpan.Zero);
             return words[0] == "yesterday" || (words.Length == 1 && today > now) ? today.AddDays(-1) : today;
         }
 
-        return text.Contains('-', StringComparison.Ordinal) && DateTimeOffset.TryParse(
-            text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
+        return
+            text.Contains('-', StringComparison.Ordinal)
+            && DateTimeOffset.TryParse(
+                text,
+                CultureInfo.InvariantCulture,
+                DateTimeStyles.AssumeUniversal,
+                out DateTimeOffset time
+            )
             ? time
             : null;
     }

@@ -17,8 +17,10 @@ internal sealed record OpenArchive(IArchiveStore Store, ArchiveKeys Keys, string
     internal async Task<IReadOnlyList<ClusterId>> ListAsync(CancellationToken cancellation) =>
         await InventoryReader.ListClustersAsync(Store, cancellation) is { Count: > 0 } there
             ? there
-            : throw new FailureException(new Failure(FailureCode.Refused, $"there is no archive in {Store.Location}")
-            {
-                Facts = ["nodes write to it once they are started with --archive"],
-            });
+            : throw new FailureException(
+                new Failure(FailureCode.Refused, $"there is no archive in {Store.Location}")
+                {
+                    Facts = ["nodes write to it once they are started with --archive"],
+                }
+            );
 }

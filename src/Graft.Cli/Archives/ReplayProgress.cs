@@ -15,15 +15,15 @@ internal sealed class ReplayProgress(Invocation run) : IDisposable
     }
 
     /// <summary>Creates a replay that reports its progress to this instance.</summary>
-    internal GroupReplay Follow(GroupSource source, string scratch) => new(
-        source, scratch, run.SqliteLibrary, run.Terminal.Time)
-    {
-        Loading = (done, total) =>
-            (_loading ??= TransferBar.OfBytes(run, "loading a snapshot", total)).Report(done),
-        Applying = (done, total) =>
+    internal GroupReplay Follow(GroupSource source, string scratch) =>
+        new(source, scratch, run.SqliteLibrary, run.Terminal.Time)
         {
-            _loading?.Dispose();
-            (_applying ??= new TransferBar(run, "replaying writes", total, Words.Number)).Report(done);
-        },
-    };
+            Loading = (done, total) =>
+                (_loading ??= TransferBar.OfBytes(run, "loading a snapshot", total)).Report(done),
+            Applying = (done, total) =>
+            {
+                _loading?.Dispose();
+                (_applying ??= new TransferBar(run, "replaying writes", total, Words.Number)).Report(done);
+            },
+        };
 }

@@ -10,7 +10,12 @@ namespace Graft.Cli;
 /// <param name="Time">The log time at that entry.</param>
 /// <param name="IsEnd">Whether the archive ended before the requested restore point.</param>
 internal sealed record RestoredDatabase(
-    LocalDatabase Database, GroupSource Source, LogIndex Last, DateTimeOffset Time, bool IsEnd)
+    LocalDatabase Database,
+    GroupSource Source,
+    LogIndex Last,
+    DateTimeOffset Time,
+    bool IsEnd
+)
 {
     /// <summary>Describes the last write included, for display.</summary>
     internal string Place => $"all writes up to entry {Words.Number(Last.Value)}, {MomentText.Of(Time)}";
@@ -25,7 +30,8 @@ internal sealed record RestoredDatabase(
         ArchiveInput input,
         RestorePoint moment,
         string path,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         // Work next to the target file, because the temp directory may be small.
         using var scratch = new ScratchDirectory(path);
@@ -40,7 +46,15 @@ internal sealed record RestoredDatabase(
             LocalDatabase database = LocalDatabase.Check(partial, run.SqliteLibrary);
             File.Move(partial, path);
             return new RestoredDatabase(
-                database with { Path = path }, source, replay.Applied.Index, replay.Time, replay.IsEnd);
+                database with
+                {
+                    Path = path,
+                },
+                source,
+                replay.Applied.Index,
+                replay.Time,
+                replay.IsEnd
+            );
         });
     }
 

@@ -32,10 +32,20 @@ internal sealed record BenchLoad
     internal bool HasTable => Sql is null;
 
     /// <summary>The SQL that creates the table and, for workloads that read, fills it.</summary>
-    internal string Setup => $"CREATE TABLE {Table}(id INTEGER PRIMARY KEY, body TEXT)"
-        + (Kind == "write" ? "" : $"; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {RowsToRead}) INSERT INTO {Table} SELECT i, hex(zeroblob({(RowBytes + 1) / 2})) FROM n");
+    internal string Setup =>
+        $"CREATE TABLE {Table}(id INTEGER PRIMARY KEY, body TEXT)"
+        + (
+            Kind == "write"
+                ? ""
+                : $"; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {RowsToRead}) INSERT INTO {Table} SELECT i, hex(zeroblob({(RowBytes + 1) / 2})) FROM n"
+        );
 
-    internal async Task RunAsync(GraftClient client, BenchTally tally, TimeProvider time, CancellationToken cancellation)
+    internal async Task RunAsync(
+        GraftClient client,
+        BenchTally tally,
+        TimeProvider time,
+        CancellationToken cancellation
+    )
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         end.CancelAfter(Duration);
@@ -63,7 +73,9 @@ internal sealed record BenchLoad
                     start = began + (long)(due.TotalSeconds * time.TimestampFrequency);
                 }
 
-                bool isWrite = Sql is null ? Kind == "write" || (Kind == "mixed" && call % 10 >= ReadsOfTen) : SqlScript.FirstWord(Sql) is not ("SELECT" or "VALUES");
+                bool isWrite = Sql is null
+                    ? Kind == "write" || (Kind == "mixed" && call % 10 >= ReadsOfTen)
+                    : SqlScript.FirstWord(Sql) is not ("SELECT" or "VALUES");
                 try
                 {
                     await CallAsync(client, call, isWrite, cancellation);
@@ -102,15 +114,33 @@ internal sealed record BenchLoad
 
     private async Task CallAsync(GraftClient client, long call, bool isWrite, CancellationToken cancellation)
     {
-        SqlStatement statement = Sql is not null ? new SqlStatement(Sql)
-            : isWrite ? new SqlStatement($"INSERT INTO {Table}(body) VALUES (?)", [new SqlParameter(null, SqlValue.FromText(new string('x', RowBytes)))])
-            : new SqlStatement($"SELECT body FROM {Table} WHERE id = ?", [new SqlParameter(null, SqlValue.FromInteger(1 + (call % RowsToRead)))]);
+        SqlStatement statement =
+            Sql is not null ? new SqlStatement(Sql)
+            : isWrite
+                ? new SqlStatement(
+                    $"INSERT INTO {Table}(body) VALUES (?)",
+                    [new SqlParameter(null, SqlValue.FromText(new string('x', RowBytes)))]
+                )
+            : new SqlStatement(
+                $"SELECT body FROM {Table} WHERE id = ?",
+                [new SqlParameter(null, SqlValue.FromInteger(1 + (call % RowsToRead)))]
+            );
         ReadOnlyMemory<byte> answer = isWrite
-            ? (await client.WriteAsync(SqlWire.Encode(new SqlRequest([statement]) { AllOrNothing = true }), default, cancellation)).Answer
-            : (await client.QueryAsync(SqlWire.Encode(new SqlQuery([statement])), default, default, cancellation)).Answer;
+            ? (
+                await client.WriteAsync(
+                    SqlWire.Encode(new SqlRequest([statement]) { AllOrNothing = true }),
+                    default,
+                    cancellation
+                )
+            ).Answer
+            : (
+                await client.QueryAsync(SqlWire.Encode(new SqlQuery([statement])), default, default, cancellation)
+            ).Answer;
         if (MachineAnswer.OfDatabase(answer).FirstFailure is { } failure)
         {
-            throw new FailureException(FailureMap.OfSql(failure, statement.Sql, isWrite ? Outcome.NotApplied : Outcome.None));
+            throw new FailureException(
+                FailureMap.OfSql(failure, statement.Sql, isWrite ? Outcome.NotApplied : Outcome.None)
+            );
         }
     }
 }

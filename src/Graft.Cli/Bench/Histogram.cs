@@ -23,7 +23,7 @@ internal sealed class Histogram
     {
         long micros = Math.Max(1, (long)took.TotalMicroseconds);
         Interlocked.Increment(ref _counts[Math.Min(_counts.Length - 1, (int)(Math.Log2(micros) * StepsPerDouble))]);
-        for (long max = Interlocked.Read(ref _max); micros > max;)
+        for (long max = Interlocked.Read(ref _max); micros > max; )
         {
             long seen = Interlocked.CompareExchange(ref _max, micros, max);
             if (seen == max)
@@ -73,18 +73,23 @@ internal sealed class Histogram
         {
             int filled = (int)Math.Round(part / rows.Max(static row => row.Part) * BarWidth);
             string lead = text.Length == 0 ? "under" : "     ";
-            text.Append(CultureInfo.InvariantCulture, $"  {lead} {Show(end),8} |{new string('#', filled),-BarWidth}| {part * 100,5:0.0}%\n");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"  {lead} {Show(end), 8} |{new string('#', filled), -BarWidth}| {part * 100, 5:0.0}%\n"
+            );
         }
 
         return text.ToString();
     }
 
-    internal static string Show(TimeSpan length) => length.TotalMilliseconds switch
-    {
-        < 10 => string.Create(CultureInfo.InvariantCulture, $"{length.TotalMilliseconds:0.0} ms"),
-        < 1000 => string.Create(CultureInfo.InvariantCulture, $"{length.TotalMilliseconds:0} ms"),
-        _ => string.Create(CultureInfo.InvariantCulture, $"{length.TotalSeconds:0.0} s"),
-    };
+    internal static string Show(TimeSpan length) =>
+        length.TotalMilliseconds switch
+        {
+            < 10 => string.Create(CultureInfo.InvariantCulture, $"{length.TotalMilliseconds:0.0} ms"),
+            < 1000 => string.Create(CultureInfo.InvariantCulture, $"{length.TotalMilliseconds:0} ms"),
+            _ => string.Create(CultureInfo.InvariantCulture, $"{length.TotalSeconds:0.0} s"),
+        };
 
-    private static TimeSpan EndOf(int step) => TimeSpan.FromMicroseconds(Math.Pow(2, (step + 1) / (double)StepsPerDouble));
+    private static TimeSpan EndOf(int step) =>
+        TimeSpan.FromMicroseconds(Math.Pow(2, (step + 1) / (double)StepsPerDouble));
 }

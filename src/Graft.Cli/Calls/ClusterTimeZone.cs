@@ -26,42 +26,48 @@ internal static class ClusterTimeZone
 
     /// <summary>Sets the cluster's time zone and prints the change.</summary>
     internal static async Task<int> SetAsync(
-        Invocation run, Connection connection, string text, CancellationToken cancellation)
+        Invocation run,
+        Connection connection,
+        string text,
+        CancellationToken cancellation
+    )
     {
         SqlTimeZone zone = Find(text, SettingCatalog.TimeZone.Key);
         string before = await GetAsync(run, connection, cancellation);
         if (before.Length == 0)
         {
             // An older node would reject the command, and all other nodes would then reject it too.
-            throw new FailureException(new Failure(FailureCode.Refused, "this cluster can't have a time zone yet")
-            {
-                Facts = ["it takes members that all run this release, and SQLite as their state machine"],
-                Outcome = Outcome.NotApplied,
-                Hints = [$"graft doctor{run.Seeds.CommandSuffix}"],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, "this cluster can't have a time zone yet")
+                {
+                    Facts = ["it takes members that all run this release, and SQLite as their state machine"],
+                    Outcome = Outcome.NotApplied,
+                    Hints = [$"graft doctor{run.Seeds.CommandSuffix}"],
+                }
+            );
         }
 
         SqlAnswer answer = await connection.CallAsync(
             CallKind.Write,
             async (client, cancel) =>
                 SqlWire.DecodeAnswer((await client.WriteAsync(SqlWire.Encode(zone), default, cancel)).Answer),
-            cancellation);
+            cancellation
+        );
         if (answer.Refusal is { } refusal)
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, refusal.Message) { Outcome = Outcome.NotApplied });
+                new Failure(FailureCode.Refused, refusal.Message) { Outcome = Outcome.NotApplied }
+            );
         }
 
         TimeSpan ahead = zone.OffsetAt(run.Terminal.Time.GetUtcNow());
         string now = $"{(ahead < TimeSpan.Zero ? '-' : '+')}{ahead:hh\\:mm}";
-        await run.Terminal.Out.WriteAsync(run.IsJson
-            ? JsonText.OfKind("TimeZoneChanged", json =>
-            {
-                json.WriteString("timeZone", zone.Name);
-                json.WriteString("offset", now);
-                json.WriteString("before", before);
-            })
-            : $"time zone: {zone.Name}, now UTC{now} (before: {before})\nvalues that are stored stay as they are\n");
+        await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("TimeZoneChanged", json =>
+                {
+                    json.WriteString("timeZone", zone.Name);
+                    json.WriteString("offset", now);
+                    json.WriteString("before", before);
+                }) : $"time zone: {zone.Name}, now UTC{now} (before: {before})\nvalues that are stored stay as they are\n");
         return 0;
     }
 
@@ -69,22 +75,35 @@ internal static class ClusterTimeZone
     /// Returns the name of the cluster's time zone, or an empty string if the cluster does not support one.
     /// </summary>
     internal static async Task<string> GetAsync(
-        Invocation run, Connection connection, CancellationToken cancellation) =>
-        (await AskLeaderAsync(run, connection, cancellation))?.TimeZone ?? "";
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellation
+    ) => (await AskLeaderAsync(run, connection, cancellation))?.TimeZone ?? "";
 
     /// <summary>The leader's vitals, which contain the cluster's settings; null if its address is unknown.</summary>
     internal static async Task<NodeVitals?> AskLeaderAsync(
-        Invocation run, Connection connection, CancellationToken cancellation)
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellation
+    )
     {
         MembersView view = await connection.CallAsync(
-            CallKind.Read, (client, cancel) => client.Roster.ListAsync(default, cancel), cancellation);
+            CallKind.Read,
+            (client, cancel) => client.Roster.ListAsync(default, cancel),
+            cancellation
+        );
         if (view.Find(view.Leader) is not { Address.Length: > 0 } leader)
         {
             return null;
         }
 
         NodeReport report = await NodeReport.QueryAsync(
-            run, NodeAddress.Parse(leader.Address), run.Timeout, isMeasured: false, cancellation);
+            run,
+            NodeAddress.Parse(leader.Address),
+            run.Timeout,
+            isMeasured: false,
+            cancellation
+        );
         return report.Vitals;
     }
 }

@@ -40,7 +40,11 @@ internal sealed class Connection : IAsyncDisposable
     public ValueTask DisposeAsync() => Client.DisposeAsync();
 
     /// <summary>Makes a call, shows a waiting notice if it is slow, and converts its exceptions to failures.</summary>
-    internal async Task<T> CallAsync<T>(CallKind kind, Func<GraftClient, CancellationToken, Task<T>> call, CancellationToken cancellation)
+    internal async Task<T> CallAsync<T>(
+        CallKind kind,
+        Func<GraftClient, CancellationToken, Task<T>> call,
+        CancellationToken cancellation
+    )
     {
         long start = Stopwatch.GetTimestamp();
         try
@@ -48,12 +52,18 @@ internal sealed class Connection : IAsyncDisposable
             await using WaitNotice patience = WaitNotice.Begin(_run, $"waiting for {_run.Seeds}");
             return await call(Client, cancellation);
         }
-        catch (Exception thrown) when (thrown is GraftException or OperationCanceledException or Sqlite.SqlFormatException)
+        catch (Exception thrown)
+            when (thrown is GraftException or OperationCanceledException or Sqlite.SqlFormatException)
         {
-            LeaderlessView? seen = FailureMap.NeedsClusterState(thrown) ? (await LeaderlessQuery.QueryAsync(_run, cancellation))?.View : null;
+            LeaderlessView? seen = FailureMap.NeedsClusterState(thrown)
+                ? (await LeaderlessQuery.QueryAsync(_run, cancellation))?.View
+                : null;
             if (FailureMap.Of(thrown, kind, _run.Seeds, _run.Timeout, seen) is { } failure)
             {
-                throw new FailureException(_run.TlsOfCalls is null ? FailureMap.WithTlsHint(failure) : failure) { Seen = seen };
+                throw new FailureException(_run.TlsOfCalls is null ? FailureMap.WithTlsHint(failure) : failure)
+                {
+                    Seen = seen,
+                };
             }
 
             throw;

@@ -10,7 +10,11 @@ internal static class DropTableCascade
 
     /// <summary>Runs <c>graft configuration set drop-table-cascade=VALUE</c>.</summary>
     internal static async Task<int> SetAsync(
-        Invocation run, Connection connection, string value, CancellationToken cancellation)
+        Invocation run,
+        Connection connection,
+        string value,
+        CancellationToken cancellation
+    )
     {
         bool isOn = value switch
         {
@@ -23,35 +27,37 @@ internal static class DropTableCascade
         NodeVitals? leader = await ClusterTimeZone.AskLeaderAsync(run, connection, cancellation);
         if (leader?.DropTableCascade is not { } before)
         {
-            throw new FailureException(new Failure(FailureCode.Refused, $"this cluster has no setting {Key}")
-            {
-                Facts = ["it requires SQLite as the state machine, and Graft 0.3.0 or later on all members"],
-                Outcome = Outcome.NotApplied,
-                Hints = [$"graft doctor{run.Seeds.CommandSuffix}"],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"this cluster has no setting {Key}")
+                {
+                    Facts = ["it requires SQLite as the state machine, and Graft 0.3.0 or later on all members"],
+                    Outcome = Outcome.NotApplied,
+                    Hints = [$"graft doctor{run.Seeds.CommandSuffix}"],
+                }
+            );
         }
 
         byte[] command = SqlWire.EncodeDropTableCascade(isOn);
         SqlAnswer answer = await connection.CallAsync(
             CallKind.Write,
             async (client, cancel) => SqlWire.DecodeAnswer((await client.WriteAsync(command, default, cancel)).Answer),
-            cancellation);
+            cancellation
+        );
         if (answer.Refusal is { } refusal)
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, refusal.Message) { Outcome = Outcome.NotApplied });
+                new Failure(FailureCode.Refused, refusal.Message) { Outcome = Outcome.NotApplied }
+            );
         }
 
         string effect = isOn
             ? "while foreign keys are on, DROP TABLE deletes or changes the rows that reference the table"
             : "DROP TABLE leaves the rows of other tables unchanged";
-        await run.Terminal.Out.WriteAsync(run.IsJson
-            ? JsonText.OfKind("DropTableCascadeChanged", json =>
-            {
-                json.WriteBoolean("dropTableCascade", isOn);
-                json.WriteBoolean("before", before);
-            })
-            : $"{Key}: {value} (before: {(before ? "on" : "off")})\n{effect}\n");
+        await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("DropTableCascadeChanged", json =>
+                {
+                    json.WriteBoolean("dropTableCascade", isOn);
+                    json.WriteBoolean("before", before);
+                }) : $"{Key}: {value} (before: {(before ? "on" : "off")})\n{effect}\n");
         return 0;
     }
 }

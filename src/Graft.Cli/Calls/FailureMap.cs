@@ -10,12 +10,13 @@ namespace Graft.Cli;
 internal static class FailureMap
 {
     /// <summary>Whether querying the cluster's state would help to diagnose the exception.</summary>
-    internal static bool NeedsClusterState(Exception thrown) => thrown switch
-    {
-        ReadFailedException read => IsLeaderless(read.Reason),
-        RejectedException rejected => IsLeaderless(rejected.Reason),
-        _ => false,
-    };
+    internal static bool NeedsClusterState(Exception thrown) =>
+        thrown switch
+        {
+            ReadFailedException read => IsLeaderless(read.Reason),
+            RejectedException rejected => IsLeaderless(rejected.Reason),
+            _ => false,
+        };
 
     /// <param name="thrown">The exception that the call threw.</param>
     /// <param name="kind">The kind of call.</param>
@@ -63,24 +64,47 @@ internal static class FailureMap
             case RejectedException rejected:
                 return new Failure(
                     IsVersionMismatch(rejected) ? FailureCode.Incompatible : FailureCode.Refused,
-                    IsVersionMismatch(rejected) ? "the node doesn't understand this version of graft"
-                        : Describe(kind == CallKind.Transfer ? RejectReason.TransferFailed : rejected.Reason))
+                    IsVersionMismatch(rejected)
+                        ? "the node doesn't understand this version of graft"
+                        : Describe(kind == CallKind.Transfer ? RejectReason.TransferFailed : rejected.Reason)
+                )
                 {
                     Facts = [Sentence(rejected.Message)],
                     Outcome = unchanged,
-                    IsRetryable = rejected.Reason is RejectReason.DiskFull or RejectReason.Superseded or RejectReason.TransferFailed,
+                    IsRetryable =
+                        rejected.Reason
+                            is RejectReason.DiskFull
+                                or RejectReason.Superseded
+                                or RejectReason.TransferFailed,
                     Hints = [status],
                 };
             case ReadFailedException { Reason: RejectReason.Superseded } lost:
-                return new Failure(FailureCode.Refused, "the write that this read waits for is lost") { Facts = [Sentence(lost.Message)] };
+                return new Failure(FailureCode.Refused, "the write that this read waits for is lost")
+                {
+                    Facts = [Sentence(lost.Message)],
+                };
             case ReadFailedException failed:
-                return new Failure(FailureCode.Error, Describe(failed.Reason)) { Facts = [Sentence(failed.Message)], IsRetryable = true, Hints = [status] };
+                return new Failure(FailureCode.Error, Describe(failed.Reason))
+                {
+                    Facts = [Sentence(failed.Message)],
+                    IsRetryable = true,
+                    Hints = [status],
+                };
             case QueryFailedException failed:
-                return new Failure(FailureCode.Error, "the state machine didn't answer the query") { Facts = [Sentence(failed.Message)] };
+                return new Failure(FailureCode.Error, "the state machine didn't answer the query")
+                {
+                    Facts = [Sentence(failed.Message)],
+                };
             case SqlFormatException unreadable:
-                return new Failure(FailureCode.Incompatible, "this version of graft doesn't understand the answer") { Facts = [Sentence(unreadable.Message)] };
+                return new Failure(FailureCode.Incompatible, "this version of graft doesn't understand the answer")
+                {
+                    Facts = [Sentence(unreadable.Message)],
+                };
             case OperationCanceledException:
-                return new Failure(FailureCode.Interrupted, "interrupted") { Outcome = kind == CallKind.Read ? Outcome.None : Outcome.Unknown };
+                return new Failure(FailureCode.Interrupted, "interrupted")
+                {
+                    Outcome = kind == CallKind.Read ? Outcome.None : Outcome.Unknown,
+                };
             default:
                 return null;
         }
@@ -91,8 +115,14 @@ internal static class FailureMap
     /// the connection.
     /// </summary>
     internal static Failure WithTlsHint(Failure failure) =>
-        failure.Code == FailureCode.Unreachable && failure.Facts.Any(static fact => fact.Contains("during the hello", StringComparison.Ordinal))
-            ? failure with { Facts = failure.Facts.Add("if the node uses TLS, add --ca FILE, or --tls if the system trusts its certificate") }
+        failure.Code == FailureCode.Unreachable
+        && failure.Facts.Any(static fact => fact.Contains("during the hello", StringComparison.Ordinal))
+            ? failure with
+            {
+                Facts = failure.Facts.Add(
+                    "if the node uses TLS, add --ca FILE, or --tls if the system trusts its certificate"
+                ),
+            }
             : failure;
 
     /// <summary>Creates the failure for a SQLite error in a response.</summary>
@@ -100,21 +130,40 @@ internal static class FailureMap
     /// <param name="sql">The SQL text that contains the statement.</param>
     /// <param name="outcome">The outcome of the other statements.</param>
     internal static Failure OfSql(SqlFailure failure, string sql, Outcome outcome) =>
-        new(failure.Message.Contains(" lacks the permission", StringComparison.Ordinal) ? FailureCode.Auth : FailureCode.Sql, failure.Message) { Facts = SqlExcerpt.Of(sql, failure.Message), Outcome = outcome };
+        new(
+            failure.Message.Contains(" lacks the permission", StringComparison.Ordinal)
+                ? FailureCode.Auth
+                : FailureCode.Sql,
+            failure.Message
+        )
+        {
+            Facts = SqlExcerpt.Of(sql, failure.Message),
+            Outcome = outcome,
+        };
 
     private static Failure OfUnknown(UnknownOutcomeException unknown, CallKind kind, TimeSpan timeout, string status) =>
         unknown.IsAnswerLost
-            ? new Failure(FailureCode.Error, "the write took effect, and its answer is lost") { Facts = [Sentence(unknown.Message)] }
+            ? new Failure(FailureCode.Error, "the write took effect, and its answer is lost")
+            {
+                Facts = [Sentence(unknown.Message)],
+            }
             : new Failure(
                 FailureCode.UnknownOutcome,
-                $"{(kind == CallKind.Write ? "the write" : "the request")} was sent but not confirmed within {Durations.Format(timeout)}")
+                $"{(kind == CallKind.Write ? "the write" : "the request")} was sent but not confirmed within {Durations.Format(timeout)}"
+            )
             {
                 Facts = [Sentence(unknown.Message)],
                 Outcome = Outcome.Unknown,
                 Hints = [status],
             };
 
-    private static Failure Leaderless(string message, Outcome outcome, SeedList seeds, LeaderlessView? seen, CallKind kind)
+    private static Failure Leaderless(
+        string message,
+        Outcome outcome,
+        SeedList seeds,
+        LeaderlessView? seen,
+        CallKind kind
+    )
     {
         if (seen is null)
         {
@@ -123,9 +172,10 @@ internal static class FailureMap
                 Facts = [$"tried {seeds} ({seeds.Origin})", Detail(message)],
                 Outcome = outcome,
                 IsRetryable = true,
-                Hints = message.Contains(WaitingCall.Refusal.TrimEnd('.'), StringComparison.Ordinal) ? [$"graft bootstrap{seeds.CommandSuffix}"]
-                    : seeds.IsDefault
-                    ? [$"graft start {SeedList.Default}"]
+                Hints =
+                    message.Contains(WaitingCall.Refusal.TrimEnd('.'), StringComparison.Ordinal)
+                        ? [$"graft bootstrap{seeds.CommandSuffix}"]
+                    : seeds.IsDefault ? [$"graft start {SeedList.Default}"]
                     : [],
             };
         }
@@ -137,43 +187,58 @@ internal static class FailureMap
         [
             $"{health.Up} of {Words.Count(health.Voters, "voter")} can be reached, and {health.Needed} are needed",
             .. down.Length > 0 ? [$"no answer from {string.Join(", ", down)}"] : Array.Empty<string>(),
-
             // Without a quorum, the nodes' detailed messages only repeat the line above.
-            isQuorumUp ? NodeNames.In(Detail(message), seen) : $"see whether {(down.Length == 1 ? "it runs" : "they run")}, also at another address: graft help no-quorum",
+            isQuorumUp
+                ? NodeNames.In(Detail(message), seen)
+                : $"see whether {(down.Length == 1 ? "it runs" : "they run")}, also at another address: graft help no-quorum",
         ];
-        ImmutableArray<string> hints = [isQuorumUp ? $"graft doctor -c {seeds.First}" : $"graft status -c {seeds.First}"];
+        ImmutableArray<string> hints =
+        [
+            isQuorumUp ? $"graft doctor -c {seeds.First}" : $"graft status -c {seeds.First}",
+        ];
         return new Failure(FailureCode.NoQuorum, "no leader is available right now")
         {
             Facts = facts,
             Outcome = outcome,
             IsRetryable = true,
-            Hints = kind == CallKind.Read ? hints.Add($"graft query --consistency stale -c {seeds.First} \"...\"") : hints,
+            Hints =
+                kind == CallKind.Read ? hints.Add($"graft query --consistency stale -c {seeds.First} \"...\"") : hints,
         };
     }
 
     private static bool IsLeaderless(RejectReason reason) =>
-        reason is RejectReason.NotLeader or RejectReason.NoLeader or RejectReason.NoQuorum or RejectReason.TimedOut or RejectReason.Stopping;
+        reason
+            is RejectReason.NotLeader
+                or RejectReason.NoLeader
+                or RejectReason.NoQuorum
+                or RejectReason.TimedOut
+                or RejectReason.Stopping;
 
     // Nodes use the same reason for requests that they can't parse and for requests that they refuse, such as a
     // leadership transfer to a node that is down. Only the message distinguishes the two.
     private static bool IsVersionMismatch(RejectedException rejected) =>
         rejected.Reason == RejectReason.NoSuchGroup
-        || (rejected.Reason == RejectReason.Malformed
-            && (rejected.Message.Contains("that this version knows", StringComparison.Ordinal)
-                || rejected.Message.Contains("may be older than its caller", StringComparison.Ordinal)));
+        || (
+            rejected.Reason == RejectReason.Malformed
+            && (
+                rejected.Message.Contains("that this version knows", StringComparison.Ordinal)
+                || rejected.Message.Contains("may be older than its caller", StringComparison.Ordinal)
+            )
+        );
 
-    private static string Describe(RejectReason reason) => reason switch
-    {
-        RejectReason.TooLarge => "the request is too large for the cluster",
-        RejectReason.DiskFull => "the leader's disk is full",
-        RejectReason.OtherCluster => "another cluster answers there",
-        RejectReason.Removed => "the node that answers was removed from its cluster",
-        RejectReason.ApplyHalted => "the database of that node has stopped",
-        RejectReason.TransferFailed => "leadership was not transferred",
-        RejectReason.SkipRefused => "the entry can't be left out",
-        RejectReason.Superseded => "the leader was replaced before the write was replicated",
-        _ => "the cluster refused it",
-    };
+    private static string Describe(RejectReason reason) =>
+        reason switch
+        {
+            RejectReason.TooLarge => "the request is too large for the cluster",
+            RejectReason.DiskFull => "the leader's disk is full",
+            RejectReason.OtherCluster => "another cluster answers there",
+            RejectReason.Removed => "the node that answers was removed from its cluster",
+            RejectReason.ApplyHalted => "the database of that node has stopped",
+            RejectReason.TransferFailed => "leadership was not transferred",
+            RejectReason.SkipRefused => "the entry can't be left out",
+            RejectReason.Superseded => "the leader was replaced before the write was replicated",
+            _ => "the cluster refused it",
+        };
 
     // Drop the library's first sentence, the outcome, which is already reported. The rest is the last node's response.
     private static string Detail(string message) => Sentence(message.Split(". ", 2)[^1]);

@@ -25,13 +25,18 @@ internal sealed class FollowCancellation : IDisposable
 
     /// <summary>Returns the exit code after <see cref="Token"/> is canceled.</summary>
     /// <exception cref="FailureException">The timeout expired before any node responded.</exception>
-    internal int Code() => _interrupted.IsCancellationRequested ? (int)FailureCode.Interrupted
+    internal int Code() =>
+        _interrupted.IsCancellationRequested ? (int)FailureCode.Interrupted
         : HasAnswer ? 0
-        : throw new FailureException(new Failure(
-            FailureCode.Unreachable, $"{_run.Seeds} didn't answer within {Durations.Format(_run.EndsAfter)}")
-        {
-            IsRetryable = true,
-        });
+        : throw new FailureException(
+            new Failure(
+                FailureCode.Unreachable,
+                $"{_run.Seeds} didn't answer within {Durations.Format(_run.EndsAfter)}"
+            )
+            {
+                IsRetryable = true,
+            }
+        );
 
     public void Dispose()
     {

@@ -15,18 +15,21 @@ internal sealed record LeaderlessQuery(ClusterId Cluster, LeaderlessView View)
     internal static async Task<LeaderlessQuery?> QueryAsync(Invocation run, CancellationToken cancellation)
     {
         List<Task<(ClusterId Cluster, GroupInfo Info)?>> asked =
-            [.. run.Seeds.Addresses.Select(seed => DescribeAsync(run, seed, cancellation))];
+        [
+            .. run.Seeds.Addresses.Select(seed => DescribeAsync(run, seed, cancellation)),
+        ];
         while (asked.Count > 0)
         {
             Task<(ClusterId Cluster, GroupInfo Info)?> first = await Task.WhenAny(asked);
             if (await first is var (cluster, info))
             {
                 LeaderlessView.Row[] rows = await Task.WhenAll(
-                    info.Membership.Members.ToArray().Select(member => QueryAsync(run, member, info, cancellation)));
+                    info.Membership.Members.ToArray().Select(member => QueryAsync(run, member, info, cancellation))
+                );
                 return new LeaderlessQuery(
                     cluster,
-                    new LeaderlessView(
-                        info, [.. rows.OrderBy(static row => row.DisplayName, StringComparer.Ordinal)]));
+                    new LeaderlessView(info, [.. rows.OrderBy(static row => row.DisplayName, StringComparer.Ordinal)])
+                );
             }
 
             asked.Remove(first);
@@ -36,7 +39,11 @@ internal sealed record LeaderlessQuery(ClusterId Cluster, LeaderlessView View)
     }
 
     private static async Task<LeaderlessView.Row> QueryAsync(
-        Invocation run, Member member, GroupInfo seen, CancellationToken cancellation)
+        Invocation run,
+        Member member,
+        GroupInfo seen,
+        CancellationToken cancellation
+    )
     {
         (string name, string address) = NodeNames.Find(member.Id, seen.Addresses);
         return new LeaderlessView.Row(
@@ -44,17 +51,28 @@ internal sealed record LeaderlessQuery(ClusterId Cluster, LeaderlessView View)
             name,
             address,
             NodeAddress.TryParse(address, out NodeAddress node, out _)
-                && await DescribeAsync(run, node, cancellation) is var (_, info) ? info : null);
+            && await DescribeAsync(run, node, cancellation) is var (_, info)
+                ? info
+                : null
+        );
     }
 
     private static async Task<(ClusterId Cluster, GroupInfo Info)?> DescribeAsync(
-        Invocation run, NodeAddress node, CancellationToken cancellation)
+        Invocation run,
+        NodeAddress node,
+        CancellationToken cancellation
+    )
     {
         try
         {
             CallConnection connection = await run.Lines.OpenAsync(run, node, QueryTimeout, cancellation);
             CallReply reply = await connection.CallAsync(
-                CallMethod.Describe, GraftNode.DefaultGroup, default, QueryTimeout, cancellation);
+                CallMethod.Describe,
+                GraftNode.DefaultGroup,
+                default,
+                QueryTimeout,
+                cancellation
+            );
             return reply.Status == ReplyStatus.Done && GroupInfo.TryRead(reply.Body.Span) is { } info
                 ? (connection.Server.Cluster, info)
                 : null;

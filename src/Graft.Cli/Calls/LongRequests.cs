@@ -23,10 +23,14 @@ internal static class LongRequests
         SqlRequest request,
         TimeSpan timeout,
         TimeSpan longTimeout,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         WriteResult written = await client.SendAsync(SqlWire.Encode(request), timeout, cancellation);
-        if (MachineAnswer.OfProgram(written.Answer) is not null || !ExceededStepBudget(SqlWire.DecodeAnswer(written.Answer)))
+        if (
+            MachineAnswer.OfProgram(written.Answer) is not null
+            || !ExceededStepBudget(SqlWire.DecodeAnswer(written.Answer))
+        )
         {
             return written;
         }
@@ -45,7 +49,12 @@ internal static class LongRequests
     /// <param name="command">The encoded request.</param>
     /// <param name="timeout">The timeout, or zero for the client's default.</param>
     /// <param name="cancellation">Cancels the wait.</param>
-    internal static async Task<WriteResult> SendAsync(this GraftClient client, ReadOnlyMemory<byte> command, TimeSpan timeout, CancellationToken cancellation)
+    internal static async Task<WriteResult> SendAsync(
+        this GraftClient client,
+        ReadOnlyMemory<byte> command,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         try
         {
@@ -53,7 +62,9 @@ internal static class LongRequests
         }
         catch (RejectedException large) when (large.Reason == RejectReason.TooLarge)
         {
-            return await SqlParts.SendAsync(command, async (part, _) => await client.WriteAsync(part, timeout, cancellation));
+            return await SqlParts.SendAsync(command, async (part, _) =>
+                await client.WriteAsync(part, timeout, cancellation)
+            );
         }
     }
 
@@ -61,10 +72,15 @@ internal static class LongRequests
     /// Whether the SQL contains a statement that scans a whole table and can't be split. On millions of rows, these
     /// take longer than other writes.
     /// </summary>
-    internal static bool ScansWholeTable(string sql) => SqlScript.Split(sql).Any(static statement => SqlScript.FirstWord(statement) switch
-    {
-        "REINDEX" or "ANALYZE" or "VACUUM" => true,
-        "CREATE" => statement.Contains("INDEX", StringComparison.OrdinalIgnoreCase),
-        _ => false,
-    });
+    internal static bool ScansWholeTable(string sql) =>
+        SqlScript
+            .Split(sql)
+            .Any(static statement =>
+                SqlScript.FirstWord(statement) switch
+                {
+                    "REINDEX" or "ANALYZE" or "VACUUM" => true,
+                    "CREATE" => statement.Contains("INDEX", StringComparison.OrdinalIgnoreCase),
+                    _ => false,
+                }
+            );
 }

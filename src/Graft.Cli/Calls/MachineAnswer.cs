@@ -17,13 +17,16 @@ internal static class MachineAnswer
 
     /// <summary>Decodes a database response.</summary>
     /// <exception cref="FailureException">The state machine is an external program.</exception>
-    internal static SqlAnswer OfDatabase(ReadOnlyMemory<byte> answer) => OfProgram(answer) is null
-        ? SqlWire.DecodeAnswer(answer)
-        : throw new FailureException(new Failure(FailureCode.Refused, "this cluster's state machine is a program, not SQLite")
-        {
-            Facts = ["graft command and graft query hand it their text"],
-            Outcome = Outcome.NotApplied,
-        });
+    internal static SqlAnswer OfDatabase(ReadOnlyMemory<byte> answer) =>
+        OfProgram(answer) is null
+            ? SqlWire.DecodeAnswer(answer)
+            : throw new FailureException(
+                new Failure(FailureCode.Refused, "this cluster's state machine is a program, not SQLite")
+                {
+                    Facts = ["graft command and graft query hand it their text"],
+                    Outcome = Outcome.NotApplied,
+                }
+            );
 
     /// <summary>Prints an external program's output.</summary>
     /// <exception cref="FailureException">The program returned an error status.</exception>
@@ -32,16 +35,21 @@ internal static class MachineAnswer
         if (answer.IsError)
         {
             string[] said = answer.Text.TrimEnd().Split('\n');
-            throw new FailureException(new Failure(FailureCode.Error, $"the state machine refused it with status {answer.Status}") { Facts = [.. said.Where(static line => line.Length > 0).Select(TextTable.Clean)] });
+            throw new FailureException(
+                new Failure(FailureCode.Error, $"the state machine refused it with status {answer.Status}")
+                {
+                    Facts = [.. said.Where(static line => line.Length > 0).Select(TextTable.Clean)],
+                }
+            );
         }
 
         if (run.IsJson)
         {
             await run.Terminal.Out.WriteAsync(JsonText.OfKind("ProgramAnswer", json =>
-            {
-                json.WriteString("output", answer.Text);
-                json.WriteNumber("index", index);
-            }));
+                {
+                    json.WriteString("output", answer.Text);
+                    json.WriteNumber("index", index);
+                }));
         }
         else
         {

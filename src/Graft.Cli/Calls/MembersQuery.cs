@@ -24,8 +24,17 @@ internal sealed record MembersQuery(ClusterId Cluster, MembersView View)
         try
         {
             CallConnection connection = await run.Lines.OpenAsync(run, run.Seeds.First, QueryTimeout, cancellation);
-            CallReply reply = await connection.CallAsync(CallMethod.ListMembers, GraftNode.DefaultGroup, default, QueryTimeout, cancellation);
-            return reply.Status == ReplyStatus.Done && WriteReply.TryRead(reply.Body, out WriteResult listed) && MembersView.TryRead(listed.Answer.Span) is { } view
+            CallReply reply = await connection.CallAsync(
+                CallMethod.ListMembers,
+                GraftNode.DefaultGroup,
+                default,
+                QueryTimeout,
+                cancellation
+            );
+            return
+                reply.Status == ReplyStatus.Done
+                && WriteReply.TryRead(reply.Body, out WriteResult listed)
+                && MembersView.TryRead(listed.Answer.Span) is { } view
                 ? new MembersQuery(connection.Server.Cluster, view)
                 : null;
         }

@@ -21,31 +21,33 @@ internal sealed class NodeHttp : IDisposable
         _run = run;
         var network = new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsOfCalls });
         Node = nodes[0];
-        _http = new HttpClient(new SocketsHttpHandler
-        {
-            ConnectTimeout = run.Timeout,
-            UseProxy = false,
-            AllowAutoRedirect = false,
-            ConnectCallback = async (_, cancellation) =>
+        _http = new HttpClient(
+            new SocketsHttpHandler
             {
-                foreach (NodeAddress node in nodes.SkipLast(1))
+                ConnectTimeout = run.Timeout,
+                UseProxy = false,
+                AllowAutoRedirect = false,
+                ConnectCallback = async (_, cancellation) =>
                 {
-                    try
+                    foreach (NodeAddress node in nodes.SkipLast(1))
                     {
-                        IConnection connection = await network.ConnectAsync(node, cancellation);
-                        Node = node;
-                        return new ConnectionStream(connection);
+                        try
+                        {
+                            IConnection connection = await network.ConnectAsync(node, cancellation);
+                            Node = node;
+                            return new ConnectionStream(connection);
+                        }
+                        catch (IOException)
+                        {
+                            // Try the next node. Only the last node's error is reported.
+                        }
                     }
-                    catch (IOException)
-                    {
-                        // Try the next node. Only the last node's error is reported.
-                    }
-                }
 
-                Node = nodes[^1];
-                return new ConnectionStream(await network.ConnectAsync(nodes[^1], cancellation));
-            },
-        })
+                    Node = nodes[^1];
+                    return new ConnectionStream(await network.ConnectAsync(nodes[^1], cancellation));
+                },
+            }
+        )
         {
             // A database transfer can take arbitrarily long. The caller must cancel a stalled one.
             Timeout = System.Threading.Timeout.InfiniteTimeSpan,
@@ -76,14 +78,19 @@ internal sealed class NodeHttp : IDisposable
         HttpContent? content,
         CancellationToken cancellation,
         bool takesRefusal = false,
-        bool needsLogin = true)
+        bool needsLogin = true
+    )
     {
         Outcome outcome = method == HttpMethod.Get ? Outcome.None : Outcome.Unknown;
         try
         {
             using var request = new HttpRequestMessage(method, path) { Content = content };
             request.Headers.Authorization = needsLogin ? await _login.ForAsync(method, path, cancellation) : null;
-            HttpResponseMessage answer = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
+            HttpResponseMessage answer = await _http.SendAsync(
+                request,
+                HttpCompletionOption.ResponseHeadersRead,
+                cancellation
+            );
             if (answer.IsSuccessStatusCode || (takesRefusal && IsRefusal(answer)))
             {
                 return answer;
@@ -91,17 +98,21 @@ internal sealed class NodeHttp : IDisposable
 
             using (answer)
             {
-                throw new FailureException(Of(answer.StatusCode, await answer.Content.ReadAsStringAsync(cancellation), method));
+                throw new FailureException(
+                    Of(answer.StatusCode, await answer.Content.ReadAsStringAsync(cancellation), method)
+                );
             }
         }
         catch (HttpRequestException failed) when (failed.HttpRequestError == HttpRequestError.ConnectionError)
         {
-            throw new FailureException(new Failure(FailureCode.Unreachable, $"{Node} can't be reached")
-            {
-                Facts = [(failed.InnerException ?? failed).Message.TrimEnd('.')],
-                Outcome = method == HttpMethod.Get ? Outcome.None : Outcome.NotApplied,
-                IsRetryable = true,
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Unreachable, $"{Node} can't be reached")
+                {
+                    Facts = [(failed.InnerException ?? failed).Message.TrimEnd('.')],
+                    Outcome = method == HttpMethod.Get ? Outcome.None : Outcome.NotApplied,
+                    IsRetryable = true,
+                }
+            );
         }
         catch (Exception broken) when (broken is HttpRequestException or IOException)
         {
@@ -109,11 +120,13 @@ internal sealed class NodeHttp : IDisposable
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw new FailureException(new Failure(FailureCode.Unreachable, $"{Node} didn't answer within {Durations.Format(_run.Timeout)}")
-            {
-                Outcome = method == HttpMethod.Get ? Outcome.None : Outcome.NotApplied,
-                IsRetryable = true,
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Unreachable, $"{Node} didn't answer within {Durations.Format(_run.Timeout)}")
+                {
+                    Outcome = method == HttpMethod.Get ? Outcome.None : Outcome.NotApplied,
+                    IsRetryable = true,
+                }
+            );
         }
         catch (OperationCanceledException)
         {
@@ -123,7 +136,10 @@ internal sealed class NodeHttp : IDisposable
 
     /// <summary>Creates the failure for a connection that broke mid-transfer.</summary>
     internal Failure Broken(Exception broken, Outcome outcome) =>
-        new(outcome == Outcome.Unknown ? FailureCode.UnknownOutcome : FailureCode.Error, $"the connection to {Node} broke off")
+        new(
+            outcome == Outcome.Unknown ? FailureCode.UnknownOutcome : FailureCode.Error,
+            $"the connection to {Node} broke off"
+        )
         {
             Facts = [(broken.InnerException ?? broken).Message.TrimEnd('.')],
             Outcome = outcome,
@@ -132,14 +148,16 @@ internal sealed class NodeHttp : IDisposable
         };
 
     private static bool IsRefusal(HttpResponseMessage answer) =>
-        answer.StatusCode == HttpStatusCode.BadRequest && answer.Content.Headers.ContentType?.MediaType == "application/json";
+        answer.StatusCode == HttpStatusCode.BadRequest
+        && answer.Content.Headers.ContentType?.MediaType == "application/json";
 
     /// <summary>Creates the failure for an HTTP error response.</summary>
     internal static Failure Of(HttpStatusCode status, string body, HttpMethod method)
     {
         FailureCode code = status switch
         {
-            HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden or HttpStatusCode.TooManyRequests => FailureCode.Auth,
+            HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden or HttpStatusCode.TooManyRequests =>
+                FailureCode.Auth,
             HttpStatusCode.ServiceUnavailable => FailureCode.NoQuorum,
             HttpStatusCode.RequestEntityTooLarge => FailureCode.Refused,
             HttpStatusCode.NotFound => FailureCode.Incompatible,

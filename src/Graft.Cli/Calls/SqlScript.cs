@@ -79,7 +79,10 @@ internal static class SqlScript
     {
         for (int at = 0; at < text.Length; at = Skip(text, at, out _))
         {
-            if (text.AsSpan(at).StartsWith("/*", StringComparison.Ordinal) && text.IndexOf("*/", at + 2, StringComparison.Ordinal) < 0)
+            if (
+                text.AsSpan(at).StartsWith("/*", StringComparison.Ordinal)
+                && text.IndexOf("*/", at + 2, StringComparison.Ordinal) < 0
+            )
             {
                 return true;
             }
@@ -128,10 +131,13 @@ internal static class SqlScript
     internal static bool WritesAfterWith(string text)
     {
         int depth = 0;
-        for (int at = 0; at < text.Length;)
+        for (int at = 0; at < text.Length; )
         {
             at = Skip(text, at, out string token);
-            depth += token == "(" ? 1 : token == ")" ? -1 : 0;
+            depth +=
+                token == "(" ? 1
+                : token == ")" ? -1
+                : 0;
             if (depth == 0 && token is "SELECT" or "VALUES" or "INSERT" or "INTO" or "UPDATE" or "DELETE")
             {
                 // Match INTO rather than REPLACE, which can also be a table name.
@@ -149,7 +155,7 @@ internal static class SqlScript
     internal static bool? SwitchesForeignKeys(string text)
     {
         var tokens = new List<string>();
-        for (int at = 0; at < text.Length && tokens.Count < 8;)
+        for (int at = 0; at < text.Length && tokens.Count < 8; )
         {
             int start = at;
             at = Skip(text, at, out string token);
@@ -160,7 +166,11 @@ internal static class SqlScript
         }
 
         int name = tokens.IndexOf("FOREIGN_KEYS");
-        return tokens is not ["PRAGMA", ..] || name is not (1 or 3) || tokens.Count <= name + 2 || tokens[name + 1] is not ("=" or "(") ? null
+        return tokens is not ["PRAGMA", ..]
+            || name is not (1 or 3)
+            || tokens.Count <= name + 2
+            || tokens[name + 1] is not ("=" or "(")
+                ? null
             : tokens[name + 2] is "OFF" or "0" or "NO" or "FALSE" ? false
             : true;
     }
@@ -183,8 +193,12 @@ internal static class SqlScript
     private static bool IsTrigger(List<string> words)
     {
         int at = words is ["EXPLAIN", ..] ? 1 : 0;
-        return words.Count > at + 1 && words[at] == "CREATE"
-            && (words[at + 1] == "TRIGGER" || (words[at + 1] is "TEMP" or "TEMPORARY" && words.Count > at + 2 && words[at + 2] == "TRIGGER"));
+        return words.Count > at + 1
+            && words[at] == "CREATE"
+            && (
+                words[at + 1] == "TRIGGER"
+                || (words[at + 1] is "TEMP" or "TEMPORARY" && words.Count > at + 2 && words[at + 2] == "TRIGGER")
+            );
     }
 
     // Skips one token. Whitespace and comments yield an empty token. Literals and quoted names yield a single quote.

@@ -58,6 +58,7 @@ internal sealed class TransferBar(Invocation run, string what, long? total, Func
         int filled = (int)(part * Width);
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{what}  [{new string('#', filled)}{new string('-', Width - filled)}] {part * 100,3:0}%  {show(done)} of {show(total.Value)}  {speed}");
+            $"{what}  [{new string('#', filled)}{new string('-', Width - filled)}] {part * 100, 3:0}%  {show(done)} of {show(total.Value)}  {speed}"
+        );
     }
 }

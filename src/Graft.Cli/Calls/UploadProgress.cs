@@ -18,7 +18,13 @@ internal static class UploadProgress
     /// <param name="bytes">The size of the upload.</param>
     /// <param name="answer">Completes when the node responds to the upload.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
-    internal static async Task FollowAsync(Invocation run, Func<Task<long?>> ask, long bytes, Task answer, CancellationToken cancellation)
+    internal static async Task FollowAsync(
+        Invocation run,
+        Func<Task<long?>> ask,
+        long bytes,
+        Task answer,
+        CancellationToken cancellation
+    )
     {
         if (run.IsQuiet || run.IsJson)
         {
@@ -56,7 +62,15 @@ internal static class UploadProgress
             using JsonDocument document = JsonDocument.Parse(await said.Content.ReadAsStringAsync(cancellation));
             return document.RootElement.GetProperty("replicated").GetInt64();
         }
-        catch (Exception unsaid) when (unsaid is FailureException or HttpRequestException or IOException or JsonException or KeyNotFoundException or OperationCanceledException)
+        catch (Exception unsaid)
+            when (unsaid
+                    is FailureException
+                        or HttpRequestException
+                        or IOException
+                        or JsonException
+                        or KeyNotFoundException
+                        or OperationCanceledException
+            )
         {
             return null;
         }

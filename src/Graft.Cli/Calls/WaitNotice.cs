@@ -12,7 +12,14 @@ internal sealed class WaitNotice : IAsyncDisposable
     public ValueTask DisposeAsync() => _timer?.DisposeAsync() ?? default;
 
     internal static WaitNotice Begin(Invocation run, string what) =>
-        new(run.IsQuiet || !run.Terminal.IsErrorTerminal
-            ? null
-            : run.Terminal.Time.CreateTimer(_ => run.Terminal.Error.WriteLine($"{what} ..."), null, Silence, System.Threading.Timeout.InfiniteTimeSpan));
+        new(
+            run.IsQuiet || !run.Terminal.IsErrorTerminal
+                ? null
+                : run.Terminal.Time.CreateTimer(
+                    _ => run.Terminal.Error.WriteLine($"{what} ..."),
+                    null,
+                    Silence,
+                    System.Threading.Timeout.InfiniteTimeSpan
+                )
+        );
 }

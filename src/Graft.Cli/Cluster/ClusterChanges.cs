@@ -40,7 +40,9 @@ internal sealed class ClusterChanges(Func<NodeId, string> nameOf)
 
         if (_leadership != (view.Leader, view.Term))
         {
-            string gap = _leadership is null ? "" : $"; nobody led for about {Durations.Format(TimeSpan.FromMilliseconds(Math.Round((now - _seen).TotalMilliseconds)))}";
+            string gap = _leadership is null
+                ? ""
+                : $"; nobody led for about {Durations.Format(TimeSpan.FromMilliseconds(Math.Round((now - _seen).TotalMilliseconds)))}";
             yield return $"{nameOf(view.Leader)} leads (term {view.Term.Value}{gap})";
         }
 

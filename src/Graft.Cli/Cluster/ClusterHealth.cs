@@ -26,7 +26,8 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
     /// Whether a member responds. A new leader gives every member a grace period, but a member not yet heard from does
     /// not count as up: a rolling restart would otherwise move on too early.
     /// </summary>
-    internal static bool IsUp(MembersView view, MemberView member) => member.Node == view.Leader || (member.IsReachable && member.Phase != CatchUpPhase.Unheard);
+    internal static bool IsUp(MembersView view, MemberView member) =>
+        member.Node == view.Leader || (member.IsReachable && member.Phase != CatchUpPhase.Unheard);
 
     /// <summary>Computes the cluster's health, including the state that each member reports.</summary>
     internal static ClusterHealth Of(MembersView view, MemberHealth vitals)
@@ -41,7 +42,16 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
             isAnyWell |= !member.Member.IsWitness && IsUp(view, member) && own is not { IsHalted: true };
         }
 
-        return troubled == 0 ? health : health with { Troubled = troubled, Word = !health.HasQuorum ? health.Word : isAnyWell ? "DEGRADED" : "HALTED" };
+        return troubled == 0
+            ? health
+            : health with
+            {
+                Troubled = troubled,
+                Word =
+                    !health.HasQuorum ? health.Word
+                    : isAnyWell ? "DEGRADED"
+                    : "HALTED",
+            };
     }
 
     /// <summary>Whether a quorum of voters responds.</summary>
@@ -52,7 +62,14 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
         MemberView[] voters = [.. view.Members.Where(member => member.Member.IsVoter)];
         int up = voters.Count(member => IsUp(view, member));
         int needed = view.Membership.Quorum.Incoming.Size;
-        return new ClusterHealth(up == voters.Length ? "HEALTHY" : up >= needed ? "DEGRADED" : "NO QUORUM", voters.Length, up, needed);
+        return new ClusterHealth(
+            up == voters.Length ? "HEALTHY"
+                : up >= needed ? "DEGRADED"
+                : "NO QUORUM",
+            voters.Length,
+            up,
+            needed
+        );
     }
 
     internal static ClusterHealth Of(LeaderlessView view)

@@ -10,5 +10,8 @@ internal static class DiskSpaceCheck
     /// <param name="database">
     /// The database size, in bytes. A snapshot and a restore each need this much space, and can run at the same time.
     /// </param>
-    internal static CheckLevel LevelOf(long free, long database) => free < FreeBytesMin ? CheckLevel.Fail : free < 2 * database ? CheckLevel.Warn : CheckLevel.Ok;
+    internal static CheckLevel LevelOf(long free, long database) =>
+        free < FreeBytesMin ? CheckLevel.Fail
+        : free < 2 * database ? CheckLevel.Warn
+        : CheckLevel.Ok;
 }

@@ -20,9 +20,15 @@ internal static class LostMember
 
         // Detect a node that lost its disk and rejoined under a new ID. The successor is the one heard from most
         // recently: while it joins it may not have responded yet, and the old member still appears to be up.
-        MemberView? successor = member.Address.Length == 0 ? null : view.Members.FirstOrDefault(
-            other => other.Node != member.Node && other.Address == member.Address && ClusterHealth.IsUp(view, other)
-                && other.SilentFor < member.SilentFor);
+        MemberView? successor =
+            member.Address.Length == 0
+                ? null
+                : view.Members.FirstOrDefault(other =>
+                    other.Node != member.Node
+                    && other.Address == member.Address
+                    && ClusterHealth.IsUp(view, other)
+                    && other.SilentFor < member.SilentFor
+                );
         string remove = $"graft member remove {NodeNames.Unique(view, member)}{again}";
         if (successor is not null)
         {

@@ -47,7 +47,11 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
 
     // Use plain loops and avoid generics over value types: code that isn't precompiled is JIT-compiled on every status
     // command.
-    internal static async Task<MemberHealth> QueryAsync(Invocation run, MembersView view, CancellationToken cancellation)
+    internal static async Task<MemberHealth> QueryAsync(
+        Invocation run,
+        MembersView view,
+        CancellationToken cancellation
+    )
     {
         var asked = new List<Task<Row?>>();
         foreach (MemberView member in view.Members)
@@ -74,7 +78,19 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     {
         try
         {
-            return new Row(member.Node, (await NodeReport.QueryAsync(run, NodeAddress.Parse(member.Address), QueryTimeout, isMeasured: false, cancellation, hasState: !member.Member.IsWitness)).Vitals);
+            return new Row(
+                member.Node,
+                (
+                    await NodeReport.QueryAsync(
+                        run,
+                        NodeAddress.Parse(member.Address),
+                        QueryTimeout,
+                        isMeasured: false,
+                        cancellation,
+                        hasState: !member.Member.IsWitness
+                    )
+                ).Vitals
+            );
         }
         catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
         {

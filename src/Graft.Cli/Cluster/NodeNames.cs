@@ -8,8 +8,10 @@ namespace Graft.Cli;
 internal static class NodeNames
 {
     /// <summary>Returns a node's name and address. Each is empty if the node never reported it.</summary>
-    internal static (string Name, string Address) Find(NodeId node, ImmutableArray<(NodeId Node, string Address)> addresses) =>
-        NodeAddress.Divide(addresses.FirstOrDefault(row => row.Node == node).Address ?? "");
+    internal static (string Name, string Address) Find(
+        NodeId node,
+        ImmutableArray<(NodeId Node, string Address)> addresses
+    ) => NodeAddress.Divide(addresses.FirstOrDefault(row => row.Node == node).Address ?? "");
 
     /// <summary>Finds a member by ID, name or address.</summary>
     /// <exception cref="FailureException">No member matches, or more than one does.</exception>
@@ -21,25 +23,46 @@ internal static class NodeNames
         }
 
         MemberView[] named = [.. view.Members.Where(member => member.Name == name)];
-        named = named.Length > 0 ? named : [.. view.Members.Where(member => string.Equals(member.Address, name, StringComparison.OrdinalIgnoreCase))];
+        named =
+            named.Length > 0
+                ? named
+                :
+                [
+                    .. view.Members.Where(member =>
+                        string.Equals(member.Address, name, StringComparison.OrdinalIgnoreCase)
+                    ),
+                ];
         return named.Length switch
         {
             1 => named[0],
-            0 => throw new FailureException(new Failure(FailureCode.Refused, $"'{name}' is no member of this cluster")
-            {
-                Facts = [$"members: {string.Join(", ", InOrder(view.Members).Select(Name))}"],
-                Outcome = Outcome.NotApplied,
-                Hints = ["graft member list"],
-            }),
-            _ => throw new FailureException(new Failure(FailureCode.Refused, $"{named.Length} members are called '{name}'")
-            {
-                Facts = ["name it by its id", .. named.Select(member => $"{member.Node} at {member.Address}, last heard: {Seen(member, view.Leader)}")],
-                Outcome = Outcome.NotApplied,
-            }),
+            0 => throw new FailureException(
+                new Failure(FailureCode.Refused, $"'{name}' is no member of this cluster")
+                {
+                    Facts = [$"members: {string.Join(", ", InOrder(view.Members).Select(Name))}"],
+                    Outcome = Outcome.NotApplied,
+                    Hints = ["graft member list"],
+                }
+            ),
+            _ => throw new FailureException(
+                new Failure(FailureCode.Refused, $"{named.Length} members are called '{name}'")
+                {
+                    Facts =
+                    [
+                        "name it by its id",
+                        .. named.Select(member =>
+                            $"{member.Node} at {member.Address}, last heard: {Seen(member, view.Leader)}"
+                        ),
+                    ],
+                    Outcome = Outcome.NotApplied,
+                }
+            ),
         };
     }
 
-    internal static string Name(MemberView member) => member.Name.Length > 0 ? member.Name : member.Address.Length > 0 ? member.Address : member.Node.ToString();
+    internal static string Name(MemberView member) =>
+        member.Name.Length > 0 ? member.Name
+        : member.Address.Length > 0 ? member.Address
+        : member.Node.ToString();
 
     /// <summary>
     /// Returns an unambiguous name for use in suggested commands. A node that lost its disk leaves behind an old member
@@ -58,10 +81,14 @@ internal static class NodeNames
 
     /// <summary>Replaces the node IDs in a message from the cluster with display names.</summary>
     internal static string In(string sentence, MembersView view) =>
-        view.Members.Aggregate(sentence, static (text, member) => text.Replace(member.Node.ToString(), Name(member), StringComparison.Ordinal));
+        view.Members.Aggregate(sentence, static (text, member) =>
+            text.Replace(member.Node.ToString(), Name(member), StringComparison.Ordinal)
+        );
 
     internal static string In(string sentence, LeaderlessView view) =>
-        view.Members.Aggregate(sentence, static (text, row) => text.Replace(row.Member.Id.ToString(), row.DisplayName, StringComparison.Ordinal));
+        view.Members.Aggregate(sentence, static (text, row) =>
+            text.Replace(row.Member.Id.ToString(), row.DisplayName, StringComparison.Ordinal)
+        );
 
     /// <summary>Returns the member's name or ID, for tables that show the address in another column.</summary>
     internal static string Short(MemberView member) => member.Name.Length > 0 ? member.Name : member.Node.ToString();
@@ -83,5 +110,7 @@ internal static class NodeNames
     /// just before.
     /// </summary>
     internal static string Seen(MemberView member, NodeId leader) =>
-        member.Node == leader ? "now" : member.Phase == CatchUpPhase.Unheard ? "not yet" : Durations.Format(member.SilentFor);
+        member.Node == leader ? "now"
+        : member.Phase == CatchUpPhase.Unheard ? "not yet"
+        : Durations.Format(member.SilentFor);
 }

@@ -19,7 +19,14 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <param name="hasState">Whether the node is a member with a state machine.</param>
     /// <exception cref="FailureException">The node does not respond, or rejects the credentials.</exception>
-    internal static async Task<NodeReport> QueryAsync(Invocation run, NodeAddress node, TimeSpan patience, bool isMeasured, CancellationToken cancellation, bool hasState = false)
+    internal static async Task<NodeReport> QueryAsync(
+        Invocation run,
+        NodeAddress node,
+        TimeSpan patience,
+        bool isMeasured,
+        CancellationToken cancellation,
+        bool hasState = false
+    )
     {
         try
         {
@@ -30,17 +37,43 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
             }
 
             long began = run.Terminal.Time.GetTimestamp();
-            CallReply reply = await connection.CallAsync(CallMethod.Vitals, GraftNode.DefaultGroup, default, patience, cancellation);
-            NodeReport report = Read(node, reply, run.Terminal.Time.GetElapsedTime(began), run.Terminal.Time.GetUtcNow());
-            return hasState && report.Vitals.Version.Length == 0 ? report with { Vitals = await ProbeStateAsync(connection, report.Vitals, patience, cancellation) } : report;
+            CallReply reply = await connection.CallAsync(
+                CallMethod.Vitals,
+                GraftNode.DefaultGroup,
+                default,
+                patience,
+                cancellation
+            );
+            NodeReport report = Read(
+                node,
+                reply,
+                run.Terminal.Time.GetElapsedTime(began),
+                run.Terminal.Time.GetUtcNow()
+            );
+            return hasState && report.Vitals.Version.Length == 0
+                ? report with
+                {
+                    Vitals = await ProbeStateAsync(connection, report.Vitals, patience, cancellation),
+                }
+                : report;
         }
         catch (HelloRefusedException refused)
         {
-            throw new FailureException(new Failure(refused.Refusal.Code == RefusalCode.Unauthorized ? FailureCode.Auth : FailureCode.Error, refused.Message.TrimEnd('.')));
+            throw new FailureException(
+                new Failure(
+                    refused.Refusal.Code == RefusalCode.Unauthorized ? FailureCode.Auth : FailureCode.Error,
+                    refused.Message.TrimEnd('.')
+                )
+            );
         }
         catch (IOException unanswered)
         {
-            throw new FailureException(new Failure(FailureCode.Unreachable, $"{node} doesn't answer") { Facts = [unanswered.Message.TrimEnd('.')] });
+            throw new FailureException(
+                new Failure(FailureCode.Unreachable, $"{node} doesn't answer")
+                {
+                    Facts = [unanswered.Message.TrimEnd('.')],
+                }
+            );
         }
         catch (OperationCanceledException)
         {
@@ -50,12 +83,30 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
 
     // Older embedded nodes don't report their health. Probe with a read that any state satisfies: a halted node rejects
     // it with the reason.
-    private static async Task<NodeVitals> ProbeStateAsync(CallConnection connection, NodeVitals vitals, TimeSpan patience, CancellationToken cancellation)
+    private static async Task<NodeVitals> ProbeStateAsync(
+        CallConnection connection,
+        NodeVitals vitals,
+        TimeSpan patience,
+        CancellationToken cancellation
+    )
     {
         byte[] question = new ReadCall(ReadConsistency.AtLeast(LogIndex.Zero), null).Encode();
-        CallReply reply = await connection.CallAsync(CallMethod.Read, GraftNode.DefaultGroup, question, patience, cancellation);
-        return reply.Status == ReplyStatus.NotRead && FailureReply.TryRead(reply.Body.Span, out FailureReply why) && why.Reason == RejectReason.ApplyHalted
-            ? vitals with { Trouble = why.Text, IsHalted = true }
+        CallReply reply = await connection.CallAsync(
+            CallMethod.Read,
+            GraftNode.DefaultGroup,
+            question,
+            patience,
+            cancellation
+        );
+        return
+            reply.Status == ReplyStatus.NotRead
+            && FailureReply.TryRead(reply.Body.Span, out FailureReply why)
+            && why.Reason == RejectReason.ApplyHalted
+            ? vitals with
+            {
+                Trouble = why.Text,
+                IsHalted = true,
+            }
             : vitals;
     }
 
@@ -63,10 +114,17 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
     {
         if (reply.Status == ReplyStatus.Done && NodeVitals.TryRead(reply.Body.Span) is { } vitals)
         {
-            return new NodeReport(vitals, vitals.Clock is { } clock ? clock - (now - (roundTrip / 2)) : TimeSpan.Zero, roundTrip);
+            return new NodeReport(
+                vitals,
+                vitals.Clock is { } clock ? clock - (now - (roundTrip / 2)) : TimeSpan.Zero,
+                roundTrip
+            );
         }
 
-        string why = reply.Status != ReplyStatus.Done && FailureReply.TryRead(reply.Body.Span, out FailureReply failure) ? failure.Text.TrimEnd('.') : "this version of graft doesn't understand its answer";
+        string why =
+            reply.Status != ReplyStatus.Done && FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
+                ? failure.Text.TrimEnd('.')
+                : "this version of graft doesn't understand its answer";
         throw new FailureException(new Failure(FailureCode.Error, $"{node} doesn't say how it is") { Facts = [why] });
     }
 }

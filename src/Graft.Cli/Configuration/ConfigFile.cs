@@ -35,7 +35,12 @@ internal sealed class ConfigFile
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
-            throw new FailureException(new Failure(FailureCode.Usage, $"the configuration file '{name}' can't be read") { Facts = [unreadable.Message] });
+            throw new FailureException(
+                new Failure(FailureCode.Usage, $"the configuration file '{name}' can't be read")
+                {
+                    Facts = [unreadable.Message],
+                }
+            );
         }
     }
 
@@ -108,11 +113,18 @@ internal sealed class ConfigFile
             string name = NameOf(key);
             if (name is not (ElectionKey or HeartbeatKey))
             {
-                throw Unknown(key, $"{TimeoutsKey}.{name}", [$"{TimeoutsKey}.{ElectionKey}", $"{TimeoutsKey}.{HeartbeatKey}"]);
+                throw Unknown(
+                    key,
+                    $"{TimeoutsKey}.{name}",
+                    [$"{TimeoutsKey}.{ElectionKey}", $"{TimeoutsKey}.{HeartbeatKey}"]
+                );
             }
 
             string text = TextOf(value, name);
-            if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int milliseconds) || milliseconds == 0)
+            if (
+                !int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int milliseconds)
+                || milliseconds == 0
+            )
             {
                 throw Invalid(value, $"{TimeoutsKey}.{name}: expected milliseconds, found '{text}'");
             }
@@ -124,12 +136,22 @@ internal sealed class ConfigFile
         }
     }
 
-    private void Read(Dictionary<string, FoundSetting> into, YamlNode key, YamlNode value, Setting[] known, string[] others)
+    private void Read(
+        Dictionary<string, FoundSetting> into,
+        YamlNode key,
+        YamlNode value,
+        Setting[] known,
+        string[] others
+    )
     {
         string name = NameOf(key);
         if (Array.Find(known, setting => setting.Key == name) is not { } setting)
         {
-            throw Unknown(key, name, [.. known.Where(static each => !each.IsSecret).Select(static each => each.Key), .. others]);
+            throw Unknown(
+                key,
+                name,
+                [.. known.Where(static each => !each.IsSecret).Select(static each => each.Key), .. others]
+            );
         }
 
         if (setting.IsSecret)
@@ -154,24 +176,38 @@ internal sealed class ConfigFile
         }
     }
 
-    private string TextOf(YamlNode value, string name) => value switch
-    {
-        YamlScalarNode scalar => scalar.Value ?? "",
-        YamlSequenceNode list when list.Children.All(static each => each is YamlScalarNode) => string.Join(',', list.Children.Cast<YamlScalarNode>().Select(static each => each.Value)),
-        _ => throw Invalid(value, $"{name}: expected one value"),
-    };
+    private string TextOf(YamlNode value, string name) =>
+        value switch
+        {
+            YamlScalarNode scalar => scalar.Value ?? "",
+            YamlSequenceNode list when list.Children.All(static each => each is YamlScalarNode) => string.Join(
+                ',',
+                list.Children.Cast<YamlScalarNode>().Select(static each => each.Value)
+            ),
+            _ => throw Invalid(value, $"{name}: expected one value"),
+        };
 
-    private string NameOf(YamlNode key) => key is YamlScalarNode { Value: { Length: > 0 } name } ? name : throw Invalid(key, "expected the name of a setting");
+    private string NameOf(YamlNode key) =>
+        key is YamlScalarNode { Value: { Length: > 0 } name }
+            ? name
+            : throw Invalid(key, "expected the name of a setting");
 
-    private YamlMappingNode MappingOf(YamlNode value, string name) => value as YamlMappingNode ?? throw Invalid(value, $"{name}: expected indented lines below it, such as 'cluster: 10.0.0.5:8080'");
+    private YamlMappingNode MappingOf(YamlNode value, string name) =>
+        value as YamlMappingNode
+        ?? throw Invalid(value, $"{name}: expected indented lines below it, such as 'cluster: 10.0.0.5:8080'");
 
     private string Location(YamlNode node) => $"{_name}:{node.Start.Line}";
 
     private FailureException Invalid(YamlNode node, string message) => Failure.Usage($"{Location(node)}: {message}");
 
-    private FailureException Unknown(YamlNode key, string name, string[] known) => new(new Failure(FailureCode.Usage, $"{Location(key)}: there is no setting '{name}'")
-    {
-        Facts = Suggestions.For(name.Replace('_', '-'), known) is { Length: > 0 } near ? [$"did you mean: {string.Join(", ", near)}"] : [$"there are: {string.Join(", ", known)}"],
-        Hints = ["graft config explain"],
-    });
+    private FailureException Unknown(YamlNode key, string name, string[] known) =>
+        new(
+            new Failure(FailureCode.Usage, $"{Location(key)}: there is no setting '{name}'")
+            {
+                Facts = Suggestions.For(name.Replace('_', '-'), known) is { Length: > 0 } near
+                    ? [$"did you mean: {string.Join(", ", near)}"]
+                    : [$"there are: {string.Join(", ", known)}"],
+                Hints = ["graft config explain"],
+            }
+        );
 }

@@ -39,7 +39,9 @@ internal static class ConfigFiles
     /// Returns the path of the user's file, or null if the user's configuration directory is unknown.
     /// </summary>
     internal static string? OfUser(Terminal terminal) =>
-        Below(terminal, "XDG_CONFIG_HOME", ".config") is { } directory ? Path.Join(directory, "graft", "config.yml") : null;
+        Below(terminal, "XDG_CONFIG_HOME", ".config") is { } directory
+            ? Path.Join(directory, "graft", "config.yml")
+            : null;
 
     /// <summary>Resolves a per-user directory according to the XDG rules.</summary>
     internal static string? Below(Terminal terminal, string variable, string inHome) =>
@@ -49,8 +51,12 @@ internal static class ConfigFiles
 
     /// <summary>Formats a path for display, abbreviating the home directory to <c>~</c>.</summary>
     internal static string Show(string path, Terminal terminal) =>
-        HomeOf(terminal) is { } home && path.StartsWith(home + Path.DirectorySeparatorChar, StringComparison.Ordinal) ? $"~{path[home.Length..]}" : path;
+        HomeOf(terminal) is { } home && path.StartsWith(home + Path.DirectorySeparatorChar, StringComparison.Ordinal)
+            ? $"~{path[home.Length..]}"
+            : path;
 
     private static string? HomeOf(Terminal terminal) =>
-        terminal.Variable("HOME") is { Length: > 0 } home ? home : terminal.Variable("USERPROFILE") is { Length: > 0 } profile ? profile : null;
+        terminal.Variable("HOME") is { Length: > 0 } home ? home
+        : terminal.Variable("USERPROFILE") is { Length: > 0 } profile ? profile
+        : null;
 }

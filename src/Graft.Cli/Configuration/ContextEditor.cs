@@ -21,7 +21,11 @@ internal static class ContextEditor
     /// <summary>Adds a context with the given settings, replacing any context of the same name.</summary>
     internal static string Set(string text, string context, IEnumerable<KeyValuePair<string, string>> settings)
     {
-        string[] Block(string indent) => [$"{indent}{Quote(context)}:", .. settings.Select(setting => $"{indent}  {setting.Key}: {Quote(setting.Value)}")];
+        string[] Block(string indent) =>
+            [
+                $"{indent}{Quote(context)}:",
+                .. settings.Select(setting => $"{indent}  {setting.Key}: {Quote(setting.Value)}"),
+            ];
 
         if (RootOf(text) is not { } root || Find(root, ConfigFile.ContextsKey) is not { } all)
         {
@@ -65,13 +69,16 @@ internal static class ContextEditor
     }
 
     // The parser ends a block where the next one starts, which would include the comments between them.
-    private static int LastLineOf(YamlNode node) => (int)node.AllNodes.OfType<YamlScalarNode>().Max(static each => each.End.Line);
+    private static int LastLineOf(YamlNode node) =>
+        (int)node.AllNodes.OfType<YamlScalarNode>().Max(static each => each.End.Line);
 
     private static string Replace(string text, YamlNode key, YamlNode value, string[] by)
     {
         List<string> lines = Lines(text);
         int first = (int)key.Start.Line - 1;
-        int last = value is YamlScalarNode { Value: null or "" } or YamlMappingNode { Children.Count: 0 } ? (int)key.Start.Line : LastLineOf(value);
+        int last = value is YamlScalarNode { Value: null or "" } or YamlMappingNode { Children.Count: 0 }
+            ? (int)key.Start.Line
+            : LastLineOf(value);
         lines.RemoveRange(first, last - first);
         lines.InsertRange(first, by);
         return Join(lines);
@@ -86,8 +93,13 @@ internal static class ContextEditor
     // Leave the value unquoted if YAML can't misinterpret it.
     internal static string Quote(string value)
     {
-        bool isPlain = value.Length > 0 && !value.EndsWith(':') && (char.IsAsciiLetterOrDigit(value[0]) || value[0] == '/')
-            && value.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_' or '/' or ':' or ',');
+        bool isPlain =
+            value.Length > 0
+            && !value.EndsWith(':')
+            && (char.IsAsciiLetterOrDigit(value[0]) || value[0] == '/')
+            && value.All(static letter =>
+                char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_' or '/' or ':' or ','
+            );
         if (isPlain)
         {
             return value;

@@ -7,15 +7,15 @@ namespace Graft.Cli;
 /// </summary>
 internal sealed class DemoKeys
 {
-    private readonly Channel<char> _keys = Channel.CreateUnbounded<char>(new UnboundedChannelOptions { SingleReader = true });
+    private readonly Channel<char> _keys = Channel.CreateUnbounded<char>(
+        new UnboundedChannelOptions { SingleReader = true }
+    );
 
     // The shell reads the same keyboard, so reading pauses from the key that opens the shell until the shell exits.
     private readonly object _keyboard = new();
     private bool _isShellOpen;
 
-    private DemoKeys()
-    {
-    }
+    private DemoKeys() { }
 
     internal const char Shell = 's';
 

@@ -12,7 +12,9 @@ internal sealed class DemoLoad(GraftClient client)
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly byte[] _order = SqlWire.Encode(new SqlRequest([new SqlStatement("INSERT INTO orders(user_id, total) SELECT 1 + abs(random()) % 4, 9.99")]));
+    private readonly byte[] _order = SqlWire.Encode(
+        new SqlRequest([new SqlStatement("INSERT INTO orders(user_id, total) SELECT 1 + abs(random()) % 4, 9.99")])
+    );
 
     /// <summary>Writes until canceled.</summary>
     /// <param name="tell">Receives a statistics line every five seconds.</param>
@@ -54,7 +56,9 @@ internal sealed class DemoLoad(GraftClient client)
         }
     }
 
-    internal static string Line(int done, int rejected, int unknown, TimeSpan slowest, TimeSpan elapsed) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"load: {done / elapsed.TotalSeconds:0} writes/s, {rejected} rejected, {unknown} unknown, slowest {slowest.TotalMilliseconds:0} ms");
+    internal static string Line(int done, int rejected, int unknown, TimeSpan slowest, TimeSpan elapsed) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"load: {done / elapsed.TotalSeconds:0} writes/s, {rejected} rejected, {unknown} unknown, slowest {slowest.TotalMilliseconds:0} ms"
+        );
 }

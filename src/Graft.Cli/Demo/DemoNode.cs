@@ -31,10 +31,18 @@ internal sealed class DemoNode : IAsyncDisposable
     internal async Task StartAsync(NodeAddress listen, NodeAddress? peer, CancellationToken cancellation)
     {
         string[] how = peer is { } member ? ["-c", member.ToString()] : ["--bootstrap"];
-        ProcessStartInfo start = OwnProcess(
-        [
-            "start", (Address ?? listen).ToString(), "--name", Name, "--data", Path.Join(_directory, Name),
-            "--json", "--tied", "--log-level", "info", .. how,
+        ProcessStartInfo start = OwnProcess([
+            "start",
+            (Address ?? listen).ToString(),
+            "--name",
+            Name,
+            "--data",
+            Path.Join(_directory, Name),
+            "--json",
+            "--tied",
+            "--log-level",
+            "info",
+            .. how,
         ]);
         Process process = Process.Start(start) ?? throw new IOException($"The process of {Name} wasn't started.");
         _process = process;

@@ -56,7 +56,11 @@ internal sealed class DemoRun : IAsyncDisposable
         Print($"Starting a throw-away {_nodes.Length}-node cluster in {_directory} ...\n");
         await _nodes[0].StartAsync(FreePort(_port), null, cancellation);
         NodeAddress founder = _nodes[0].Address!.Value;
-        await Task.WhenAll(_nodes.Skip(1).Select((node, at) => node.StartAsync(FreePort(_port == 0 ? 0 : _port + 1 + at), founder, cancellation)));
+        await Task.WhenAll(
+            _nodes
+                .Skip(1)
+                .Select((node, at) => node.StartAsync(FreePort(_port == 0 ? 0 : _port + 1 + at), founder, cancellation))
+        );
         _client = new GraftClient(new ClientOptions { Seeds = [.. _nodes.Select(node => node.Address!.Value)] });
 
         // A cluster kept from an earlier run already has the data.
@@ -84,7 +88,9 @@ internal sealed class DemoRun : IAsyncDisposable
         while (!over.IsCancellationRequested)
         {
             MembersView? view = await TryPollAsync(over.Token);
-            foreach (string line in over.IsCancellationRequested ? [] : _watch.Observe(_run.Terminal.Time.GetUtcNow(), view))
+            foreach (
+                string line in over.IsCancellationRequested ? [] : _watch.Observe(_run.Terminal.Time.GetUtcNow(), view)
+            )
             {
                 PrintEvent(line);
             }
@@ -122,7 +128,9 @@ internal sealed class DemoRun : IAsyncDisposable
         switch (key)
         {
             case 'k':
-                DemoNode? leader = _nodes.FirstOrDefault(node => node.IsRunning && node.Id == _watch.Leader?.ToString());
+                DemoNode? leader = _nodes.FirstOrDefault(node =>
+                    node.IsRunning && node.Id == _watch.Leader?.ToString()
+                );
                 if (leader is null)
                 {
                     PrintEvent("nobody leads, so there is nobody to crash");
@@ -134,7 +142,11 @@ internal sealed class DemoRun : IAsyncDisposable
                 break;
             case 'h':
                 DemoNode[] down = [.. _nodes.Where(node => !node.IsRunning)];
-                PrintEvent(down.Length == 0 ? "all nodes are up" : $"you start {string.Join(", ", down.Select(node => node.Name))} again");
+                PrintEvent(
+                    down.Length == 0
+                        ? "all nodes are up"
+                        : $"you start {string.Join(", ", down.Select(node => node.Name))} again"
+                );
                 await Task.WhenAll(down.Select(node => node.StartAsync(default, _nodes[0].Address, cancellation)));
                 foreach (DemoNode node in down)
                 {
@@ -197,53 +209,59 @@ internal sealed class DemoRun : IAsyncDisposable
         if (_run.IsJson)
         {
             Print(JsonText.OfKind("DemoReady", json =>
-            {
-                json.WriteString("directory", _directory);
-                json.WriteStartArray("nodes");
-                foreach (DemoNode node in _nodes)
                 {
-                    json.WriteStartObject();
-                    json.WriteString("name", node.Name);
-                    json.WriteString("id", node.Id);
-                    json.WriteString("address", node.Address.ToString());
-                    json.WriteBoolean("leader", node.Id == view.Leader.ToString());
-                    json.WriteEndObject();
-                }
+                    json.WriteString("directory", _directory);
+                    json.WriteStartArray("nodes");
+                    foreach (DemoNode node in _nodes)
+                    {
+                        json.WriteStartObject();
+                        json.WriteString("name", node.Name);
+                        json.WriteString("id", node.Id);
+                        json.WriteString("address", node.Address.ToString());
+                        json.WriteBoolean("leader", node.Id == view.Leader.ToString());
+                        json.WriteEndObject();
+                    }
 
-                json.WriteEndArray();
-            }), isJson: true);
+                    json.WriteEndArray();
+                }), isJson: true);
             return;
         }
 
         // List all addresses, because pressing k kills one of the nodes.
         string all = string.Join(',', _nodes.Select(static node => node.Address.ToString()));
-        Print(string.Concat(_nodes.Select(node => $"  {node.Name}  {node.Address}  {(node.Id == view.Leader.ToString() ? $"leader     term {view.Term.Value}" : "follower")}\n"))
-            + (isLoaded ? $"Loaded sample data: {DemoSample.Loaded}.\n" : "The data of the last time is still there.\n")
-            + $"""
+        Print(
+            string.Concat(
+                _nodes.Select(node =>
+                    $"  {node.Name}  {node.Address}  {(node.Id == view.Leader.ToString() ? $"leader     term {view.Term.Value}" : "follower")}\n"
+                )
+            )
+                + (
+                    isLoaded
+                        ? $"Loaded sample data: {DemoSample.Loaded}.\n"
+                        : "The data of the last time is still there.\n"
+                )
+                + $"""
 
-                See it      http://{_nodes[0].Address}/ui/
-                Ask it      {_run.Terminal.Name} query "SELECT name, count(*) AS orders FROM users JOIN orders ON user_id = users.id GROUP BY name" -c {all}
-                Change it   {_run.Terminal.Name} command "INSERT INTO users(name) VALUES ('ada')" -c {all}
-                Watch it    {_run.Terminal.Name} status --watch -c {all}
-                Break it    press k to crash the leader, h to heal, w to start a write load,
-                            s for a SQL shell, q to quit
+                  See it      http://{_nodes[0].Address}/ui/
+                  Ask it      {_run.Terminal.Name} query "SELECT name, count(*) AS orders FROM users JOIN orders ON user_id = users.id GROUP BY name" -c {all}
+                  Change it   {_run.Terminal.Name} command "INSERT INTO users(name) VALUES ('ada')" -c {all}
+                  Watch it    {_run.Terminal.Name} status --watch -c {all}
+                  Break it    press k to crash the leader, h to heal, w to start a write load,
+                              s for a SQL shell, q to quit
 
 
-              """);
+                """
+        );
     }
 
     private void PrintEvent(string line)
     {
         DateTimeOffset now = _run.Terminal.Time.GetLocalNow();
-        Print(
-            _run.IsJson
-                ? JsonText.OfKind("DemoEvent", json =>
+        Print(_run.IsJson ? JsonText.OfKind("DemoEvent", json =>
                 {
                     json.WriteString("at", now.UtcDateTime);
                     json.WriteString("text", line);
-                })
-                : string.Create(CultureInfo.InvariantCulture, $"{now:HH:mm:ss}  {line}\n"),
-            _run.IsJson);
+                }) : string.Create(CultureInfo.InvariantCulture, $"{now:HH:mm:ss}  {line}\n"), _run.IsJson);
     }
 
     // The write load reports from another thread.

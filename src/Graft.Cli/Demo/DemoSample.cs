@@ -3,8 +3,7 @@ namespace Graft.Cli;
 /// <summary>The demo's initial data.</summary>
 internal static class DemoSample
 {
-    internal const string Sql =
-        """
+    internal const string Sql = """
         CREATE TABLE users(id INTEGER PRIMARY KEY, name TEXT NOT NULL);
         CREATE TABLE orders(
           id INTEGER PRIMARY KEY,

@@ -16,7 +16,8 @@ internal static class ArchiveChecks
     {
         (string Node, NodeVitals Vitals)[] with =
         [
-            .. reports.Select(static each => (each.Node, each.Report.Vitals))
+            .. reports
+                .Select(static each => (each.Node, each.Report.Vitals))
                 .Where(static each => each.Vitals.Archive.Length > 0),
         ];
         if (with.Length == 0)
@@ -32,7 +33,8 @@ internal static class ArchiveChecks
                 $"the archive of {string.Join(", ", with.Select(static each => each.Node))} doesn't contain the "
                     + "program's databases",
                 "graft run can't archive them. Remove the archive setting, and make regular backups",
-                "graft backup FILE");
+                "graft backup FILE"
+            );
             return;
         }
 
@@ -41,26 +43,29 @@ internal static class ArchiveChecks
             string time = vitals is { ArchiveTroubleSince: { } since, Clock: { } now }
                 ? $" for {Durations.Roughly(now - since)}"
                 : "";
-            checks.Add(
-                CheckLevel.Fail, $"{node} hasn't been able to use the archive{time}", vitals.ArchiveTrouble);
+            checks.Add(CheckLevel.Fail, $"{node} hasn't been able to use the archive{time}", vitals.ArchiveTrouble);
         }
 
         string[] without =
-            [.. reports.Where(static each => each.Report.Vitals.Archive.Length == 0).Select(static each => each.Node)];
+        [
+            .. reports.Where(static each => each.Report.Vitals.Archive.Length == 0).Select(static each => each.Node),
+        ];
         string[] places = [.. with.Select(static each => each.Vitals.Archive).Distinct(StringComparer.Ordinal)];
         if (without.Length > 0)
         {
             checks.Add(
                 CheckLevel.Warn,
                 $"{string.Join(", ", without)} {(without.Length == 1 ? "has" : "have")} no archive, and the others do",
-                "while such a node leads, no write is archived. Start it with the same --archive");
+                "while such a node leads, no write is archived. Start it with the same --archive"
+            );
         }
         else if (places.Length > 1)
         {
             checks.Add(
                 CheckLevel.Warn,
                 $"nodes have different archives: {string.Join(", ", places)}",
-                "each has the writes of some leaders only. Start all nodes with the same --archive");
+                "each has the writes of some leaders only. Start all nodes with the same --archive"
+            );
         }
         else if (with.All(static each => each.Vitals.ArchiveTrouble.Length == 0))
         {
@@ -69,7 +74,8 @@ internal static class ArchiveChecks
                 CheckLevel.Ok,
                 behind > NormalLag
                     ? $"writes are archived in {places[0]}, but for those of the last {Durations.Roughly(behind)}"
-                    : $"all writes are archived in {places[0]}");
+                    : $"all writes are archived in {places[0]}"
+            );
         }
     }
 }

@@ -11,7 +11,8 @@ internal sealed class Checks
 
     internal int Count(CheckLevel level) => _all.Count(check => check.Level == level);
 
-    internal void Add(CheckLevel level, string text, string advice = "", string run = "") => _all.Add(new Check(level, text.TrimEnd('.'), advice, run));
+    internal void Add(CheckLevel level, string text, string advice = "", string run = "") =>
+        _all.Add(new Check(level, text.TrimEnd('.'), advice, run));
 
     internal void WriteJson(Utf8JsonWriter json)
     {
@@ -42,7 +43,12 @@ internal sealed class Checks
         var text = new StringBuilder();
         foreach (Check check in _all)
         {
-            string lead = check.Level switch { CheckLevel.Ok => "  ok    ", CheckLevel.Warn => "  warn  ", _ => "  FAIL  " };
+            string lead = check.Level switch
+            {
+                CheckLevel.Ok => "  ok    ",
+                CheckLevel.Warn => "  warn  ",
+                _ => "  FAIL  ",
+            };
             Wrap(text, lead, check.Text);
             if (check.Advice.Length > 0)
             {

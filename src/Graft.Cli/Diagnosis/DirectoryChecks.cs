@@ -9,23 +9,35 @@ internal static class DirectoryChecks
 
     internal static void Add(Checks checks, string directory)
     {
-        (DirectoryListing identity, LogVerdict verdict) = DataDirectory.Read(directory, static disk => (LogTools.Describe(disk), LogTools.Verify(disk)));
+        (DirectoryListing identity, LogVerdict verdict) = DataDirectory.Read(directory, static disk =>
+            (LogTools.Describe(disk), LogTools.Verify(disk))
+        );
         checks.Add(
             identity.Identity == "sound" ? CheckLevel.Ok : CheckLevel.Fail,
-            identity.Node is { } node ? $"{directory} is {node}'s, of cluster {identity.Cluster}" : $"{directory}: identity {identity.Identity}",
-            identity.Identity == "sound" ? "" : identity.Identity);
+            identity.Node is { } node
+                ? $"{directory} is {node}'s, of cluster {identity.Cluster}"
+                : $"{directory}: identity {identity.Identity}",
+            identity.Identity == "sound" ? "" : identity.Identity
+        );
         checks.Add(
-            verdict.State switch { LogState.Sound => CheckLevel.Ok, LogState.Torn => CheckLevel.Warn, _ => CheckLevel.Fail },
+            verdict.State switch
+            {
+                LogState.Sound => CheckLevel.Ok,
+                LogState.Torn => CheckLevel.Warn,
+                _ => CheckLevel.Fail,
+            },
             $"its log is {verdict.State.ToString().ToLowerInvariant()}: {Words.Count(verdict.Records, "record")}, {Words.Bytes(verdict.Bytes)}",
             verdict.Explanation,
-            verdict.State == LogState.Damaged ? $"graft log verify {directory}" : "");
+            verdict.State == LogState.Damaged ? $"graft log verify {directory}" : ""
+        );
         AddFileSystem(checks, directory);
     }
 
     private static void AddFileSystem(Checks checks, string directory)
     {
         string path = Path.GetFullPath(directory);
-        DriveInfo? drive = DriveInfo.GetDrives()
+        DriveInfo? drive = DriveInfo
+            .GetDrives()
             .Where(each => path.StartsWith(each.RootDirectory.FullName, StringComparison.Ordinal))
             .MaxBy(static each => each.RootDirectory.FullName.Length);
         if (drive is { IsReady: true })
@@ -34,14 +46,26 @@ internal static class DirectoryChecks
             checks.Add(
                 isLow ? CheckLevel.Fail : CheckLevel.Ok,
                 $"{Words.Bytes(drive.AvailableFreeSpace)} free on {drive.RootDirectory.FullName}",
-                isLow ? "a node that runs out of space refuses writes until there is some" : "");
-            if (Array.Exists(NetworkFormats, format => drive.DriveFormat.StartsWith(format, StringComparison.OrdinalIgnoreCase)))
+                isLow ? "a node that runs out of space refuses writes until there is some" : ""
+            );
+            if (
+                Array.Exists(NetworkFormats, format =>
+                    drive.DriveFormat.StartsWith(format, StringComparison.OrdinalIgnoreCase)
+                )
+            )
             {
-                checks.Add(CheckLevel.Warn, $"{directory} lies on a network file system ({drive.DriveFormat})", "locks and flushes may not be reliable there; use a local disk");
+                checks.Add(
+                    CheckLevel.Warn,
+                    $"{directory} lies on a network file system ({drive.DriveFormat})",
+                    "locks and flushes may not be reliable there; use a local disk"
+                );
             }
         }
 
-        if (!OperatingSystem.IsWindows() && (File.GetUnixFileMode(path) & (UnixFileMode.OtherRead | UnixFileMode.GroupRead)) != 0)
+        if (
+            !OperatingSystem.IsWindows()
+            && (File.GetUnixFileMode(path) & (UnixFileMode.OtherRead | UnixFileMode.GroupRead)) != 0
+        )
         {
             checks.Add(CheckLevel.Warn, $"others on this machine can list {directory}", "", $"chmod 700 {directory}");
         }

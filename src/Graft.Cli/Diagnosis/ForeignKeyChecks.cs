@@ -8,7 +8,11 @@ namespace Graft.Cli;
 /// <param name="time">The clock for the time limit.</param>
 /// <param name="again">The options that suggested commands end with (<see cref="SeedList.CommandSuffix"/>).</param>
 internal sealed class ForeignKeyChecks(
-    Checks checks, Func<SqlStatement, TimeSpan, Task<SqlResult>> query, TimeProvider time, string again)
+    Checks checks,
+    Func<SqlStatement, TimeSpan, Task<SqlResult>> query,
+    TimeProvider time,
+    string again
+)
 {
     /// <summary>The option of <c>graft doctor</c> that sets the time limit.</summary>
     internal const string Option = "--foreign-key-time";
@@ -19,8 +23,7 @@ internal sealed class ForeignKeyChecks(
 
     private const int NamesMax = 5;
 
-    private const string References =
-        """
+    private const string References = """
         SELECT DISTINCT m.name, k."table", lower(k."table") IN
             (SELECT lower(name) FROM sqlite_master WHERE type IN ('table', 'view'))
         FROM sqlite_master AS m, pragma_foreign_key_list(m.name) AS k WHERE m.type='table' ORDER BY 1, 2
@@ -33,7 +36,12 @@ internal sealed class ForeignKeyChecks(
 
     /// <summary>Checks the database of a cluster whose state machine is SQLite.</summary>
     internal static Task AddAsync(
-        Checks checks, Invocation run, Connection connection, TimeSpan limit, CancellationToken cancellation)
+        Checks checks,
+        Invocation run,
+        Connection connection,
+        TimeSpan limit,
+        CancellationToken cancellation
+    )
     {
         return new ForeignKeyChecks(checks, QueryAsync, run.Terminal.Time, run.Seeds.CommandSuffix).AddAsync(limit);
 
@@ -44,9 +52,12 @@ internal sealed class ForeignKeyChecks(
             {
                 SqlAnswer answer = await connection.CallAsync(
                     CallKind.Read,
-                    async (client, cancel) => SqlWire.DecodeAnswer(
-                        (await client.QueryAsync(encoded, default, timeMax + run.Timeout, cancel)).Answer),
-                    cancellation);
+                    async (client, cancel) =>
+                        SqlWire.DecodeAnswer(
+                            (await client.QueryAsync(encoded, default, timeMax + run.Timeout, cancel)).Answer
+                        ),
+                    cancellation
+                );
                 return answer.Refusal ?? answer.FirstFailure ?? answer.Results[0];
             }
             catch (FailureException failed) when (!cancellation.IsCancellationRequested)
@@ -66,13 +77,15 @@ internal sealed class ForeignKeyChecks(
             checks.Add(
                 CheckLevel.Warn,
                 $"foreign keys were not checked: {MessageOf(listed)}",
-                $"the check reads all tables. To skip it, add {Option} off");
+                $"the check reads all tables. To skip it, add {Option} off"
+            );
             return;
         }
 
         (string Table, string Parent, bool Exists)[] keys =
         [
-            .. Enumerable.Range(0, rows.Count)
+            .. Enumerable
+                .Range(0, rows.Count)
                 .Select(row => (rows[row][0].Text, rows[row][1].Text, rows[row][2].Integer != 0)),
         ];
         bool isClean = true;
@@ -83,7 +96,8 @@ internal sealed class ForeignKeyChecks(
                 CheckLevel.Warn,
                 TextTable.Clean($"table {table} references table {parent}, which does not exist"),
                 "while foreign keys are enforced, writes to the referencing table fail. Finish the migration that "
-                + "dropped the missing table, create it again, or rebuild the referencing table without the key");
+                    + "dropped the missing table, create it again, or rebuild the referencing table without the key"
+            );
         }
 
         ILookup<string, string> parents = keys.Where(static key => key.Exists)
@@ -94,9 +108,13 @@ internal sealed class ForeignKeyChecks(
         foreach (IGrouping<string, string> table in parents)
         {
             TimeSpan left = limit - time.GetElapsedTime(start);
-            SqlResult? result = stopped is null && left >= TimeSpan.FromMilliseconds(1)
-                ? await query(new SqlStatement(Orphans, [new SqlParameter(null, SqlValue.FromText(table.Key))]), left)
-                : null;
+            SqlResult? result =
+                stopped is null && left >= TimeSpan.FromMilliseconds(1)
+                    ? await query(
+                        new SqlStatement(Orphans, [new SqlParameter(null, SqlValue.FromText(table.Key))]),
+                        left
+                    )
+                    : null;
             if (result is SqlRows orphans)
             {
                 isClean &= !AddOrphans(table, orphans);
@@ -108,7 +126,8 @@ internal sealed class ForeignKeyChecks(
                 checks.Add(
                     CheckLevel.Warn,
                     TextTable.Clean($"the foreign keys of table {table.Key} can't be checked: {invalid.Message}"),
-                    "a foreign key must reference a primary key or columns with a unique index");
+                    "a foreign key must reference a primary key or columns with a unique index"
+                );
             }
             else
             {
@@ -126,8 +145,10 @@ internal sealed class ForeignKeyChecks(
                 CheckLevel.Warn,
                 TextTable.Clean(
                     $"{skipped.Count} of {Words.Count(parents.Count, "table")} not checked for orphaned rows "
-                    + $"({names}): {stopped}"),
-                $"allow more time with {Option}, or skip the check with {Option} off");
+                        + $"({names}): {stopped}"
+                ),
+                $"allow more time with {Option}, or skip the check with {Option} off"
+            );
         }
         else if (isClean && parents.Count > 0)
         {
@@ -151,9 +172,11 @@ internal sealed class ForeignKeyChecks(
                     CheckLevel.Warn,
                     TextTable.Clean(
                         $"table {table.Key} has {Words.Count(orphans[row][1].Integer, "orphaned row")} whose foreign "
-                        + $"key matches no row of {parent}"),
+                            + $"key matches no row of {parent}"
+                    ),
                     "insert the missing rows, or update or delete the orphaned ones. To list them:",
-                    $"graft query \"PRAGMA foreign_key_check\"{again}");
+                    $"graft query \"PRAGMA foreign_key_check\"{again}"
+                );
             }
         }
 

@@ -11,7 +11,8 @@ internal static class ProgramChecks
     {
         (string Node, NodeVitals Vitals)[] with =
         [
-            .. reports.Select(static each => (each.Node, each.Report.Vitals))
+            .. reports
+                .Select(static each => (each.Node, each.Report.Vitals))
                 .Where(static each => each.Vitals.Program.Length > 0),
         ];
         if (with.Length == 0)
@@ -38,13 +39,16 @@ internal static class ProgramChecks
         }
 
         string[] without =
-            [.. reports.Where(static each => each.Report.Vitals.Program.Length == 0).Select(static each => each.Node)];
+        [
+            .. reports.Where(static each => each.Report.Vitals.Program.Length == 0).Select(static each => each.Node),
+        ];
         if (without.Length > 0)
         {
             checks.Add(
                 CheckLevel.Warn,
                 $"{string.Join(", ", without)} can't run {program}",
-                "if it leads, the program runs nowhere. Start it by graft run, as the others");
+                "if it leads, the program runs nowhere. Start it by graft run, as the others"
+            );
         }
     }
 }

@@ -20,7 +20,13 @@ internal sealed partial class Redactor
     /// longer one.
     /// </param>
     internal Redactor(IEnumerable<string> secrets) =>
-        _secrets = [.. secrets.Select(static secret => secret.Trim()).Where(static secret => secret.Length >= LengthMin).Distinct(StringComparer.Ordinal).OrderByDescending(static secret => secret.Length)];
+        _secrets = [
+            .. secrets
+                .Select(static secret => secret.Trim())
+                .Where(static secret => secret.Length >= LengthMin)
+                .Distinct(StringComparer.Ordinal)
+                .OrderByDescending(static secret => secret.Length),
+        ];
 
     /// <summary>
     /// Creates a redactor for the secrets that a command can use: those in environment variables and in the files named
@@ -29,13 +35,28 @@ internal sealed partial class Redactor
     internal static Redactor Of(params Settings[] settings)
     {
         var secrets = new List<string>();
-        foreach (FoundSetting found in settings.SelectMany(static each => SettingCatalog.All.Where(static setting => setting.IsSecret).SelectMany(each.FindAll)))
+        foreach (
+            FoundSetting found in settings.SelectMany(static each =>
+                SettingCatalog.All.Where(static setting => setting.IsSecret).SelectMany(each.FindAll)
+            )
+        )
         {
             secrets.Add(found.Value);
         }
 
-        Setting[] files = [SettingCatalog.TokenFile, SettingCatalog.PasswordFile, SettingCatalog.SecretFile, SettingCatalog.Key];
-        foreach (string path in settings.SelectMany(each => files.SelectMany(each.FindAll)).Select(static found => found.Value).Distinct(StringComparer.Ordinal))
+        Setting[] files =
+        [
+            SettingCatalog.TokenFile,
+            SettingCatalog.PasswordFile,
+            SettingCatalog.SecretFile,
+            SettingCatalog.Key,
+        ];
+        foreach (
+            string path in settings
+                .SelectMany(each => files.SelectMany(each.FindAll))
+                .Select(static found => found.Value)
+                .Distinct(StringComparer.Ordinal)
+        )
         {
             try
             {
@@ -64,15 +85,31 @@ internal sealed partial class Redactor
     }
 
     // The input is untrusted, so use non-backtracking regexes.
-    [GeneratedRegex("-----BEGIN [A-Z ]*PRIVATE KEY-----[^-]*(-----END [A-Z ]*PRIVATE KEY-----)?", RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(
+        "-----BEGIN [A-Z ]*PRIVATE KEY-----[^-]*(-----END [A-Z ]*PRIVATE KEY-----)?",
+        RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture,
+        1000
+    )]
     private static partial Regex KeyBlock();
 
-    [GeneratedRegex("(?<kind>(Bearer|Basic) +)[A-Za-z0-9+/=._~-]{4,}", RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(
+        "(?<kind>(Bearer|Basic) +)[A-Za-z0-9+/=._~-]{4,}",
+        RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture,
+        1000
+    )]
     private static partial Regex Header();
 
-    [GeneratedRegex("(?<name>\"([Pp]assword|[Tt]oken|[Ss]ecret)\" *: *\")[^\"]+\"", RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(
+        "(?<name>\"([Pp]assword|[Tt]oken|[Ss]ecret)\" *: *\")[^\"]+\"",
+        RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture,
+        1000
+    )]
     private static partial Regex Property();
 
-    [GeneratedRegex("(?<user>://[^/@:\\s\"]*:)[^/@\\s\"]+@", RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(
+        "(?<user>://[^/@:\\s\"]*:)[^/@\\s\"]+@",
+        RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture,
+        1000
+    )]
     private static partial Regex Address();
 }

@@ -11,7 +11,11 @@ namespace Graft.Cli;
 /// <summary>A support bundle: metrics and settings, without data, SQL or secrets.</summary>
 internal sealed class SupportBundle(Redactor redactor)
 {
-    private static readonly JsonSerializerOptions Readable = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Readable = new()
+    {
+        WriteIndented = true,
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private readonly List<(string Name, string Text)> _files = [];
 
@@ -26,50 +30,78 @@ internal sealed class SupportBundle(Redactor redactor)
     internal async Task AddMembersAsync(Invocation run, GroupInfo? seen, CancellationToken cancellation)
     {
         IEnumerable<(string Name, NodeAddress Address)> known = (seen?.Addresses ?? [])
-            .Select(static row => (NodeAddress.Divide(row.Address).Name, IsAddress: NodeAddress.TryParse(row.Address, out NodeAddress address, out _), Address: address))
+            .Select(static row =>
+                (
+                    NodeAddress.Divide(row.Address).Name,
+                    IsAddress: NodeAddress.TryParse(row.Address, out NodeAddress address, out _),
+                    Address: address
+                )
+            )
             .Where(static row => row.IsAddress)
             .Select(static row => (row.Name.Length > 0 ? row.Name : row.Address.ToString(), row.Address));
-        (string Name, NodeAddress Address)[] all = [.. known.Concat(run.Seeds.Addresses.Select(static seed => (seed.ToString(), seed))).DistinctBy(static row => row.Item2)];
-        await Task.WhenAll(all.Select(async node =>
-        {
-            string folder = $"nodes/{node.Name.Replace(':', '-').Replace("[", "", StringComparison.Ordinal).Replace("]", "", StringComparison.Ordinal)}";
-            foreach ((string path, string file) in new[] { ("status", "status.json"), ("api/v1/cluster", "cluster.json"), ("metrics", "metrics.txt") })
+        (string Name, NodeAddress Address)[] all =
+        [
+            .. known
+                .Concat(run.Seeds.Addresses.Select(static seed => (seed.ToString(), seed)))
+                .DistinctBy(static row => row.Item2),
+        ];
+        await Task.WhenAll(
+            all.Select(async node =>
             {
-                try
-                {
-                    string text = await FetchAsync(run, node.Address, path, cancellation);
-                    lock (_files)
+                string folder =
+                    $"nodes/{node.Name.Replace(':', '-').Replace("[", "", StringComparison.Ordinal).Replace("]", "", StringComparison.Ordinal)}";
+                foreach (
+                    (string path, string file) in new[]
                     {
-                        Add($"{folder}/{file}", path == "status" ? WithoutFailures(text) : text);
+                        ("status", "status.json"),
+                        ("api/v1/cluster", "cluster.json"),
+                        ("metrics", "metrics.txt"),
                     }
-                }
-                catch (FailureException failed)
+                )
                 {
-                    lock (_files)
+                    try
                     {
-                        Missing.Add($"{node.Name}: {redactor.Clean(failed.Failure.Message)}");
+                        string text = await FetchAsync(run, node.Address, path, cancellation);
+                        lock (_files)
+                        {
+                            Add($"{folder}/{file}", path == "status" ? WithoutFailures(text) : text);
+                        }
                     }
+                    catch (FailureException failed)
+                    {
+                        lock (_files)
+                        {
+                            Missing.Add($"{node.Name}: {redactor.Clean(failed.Failure.Message)}");
+                        }
 
-                    return;
+                        return;
+                    }
                 }
-            }
-        }));
+            })
+        );
         _files.Sort(static (one, other) => string.CompareOrdinal(one.Name, other.Name));
     }
 
     /// <summary>Adds a summary of a data directory, without the contents of any entry.</summary>
     internal void AddDirectory(string directory)
     {
-        (DirectoryListing identity, LogVerdict verdict) = DataDirectory.Read(directory, static disk => (LogTools.Describe(disk), LogTools.Verify(disk)));
+        (DirectoryListing identity, LogVerdict verdict) = DataDirectory.Read(directory, static disk =>
+            (LogTools.Describe(disk), LogTools.Verify(disk))
+        );
         string[] lines =
         [
             $"node      {identity.Node} of cluster {identity.Cluster}, identity {identity.Identity}, started {identity.Incarnation} times, last held by {identity.Holder}",
             $"log       {verdict.State.ToString().ToLowerInvariant()}: {Words.Count(verdict.Records, "record")} in {Words.Count(verdict.Segments, "segment")}, {Words.Bytes(verdict.Bytes)}",
-            .. verdict.Groups.Select(static group => $"entries   {group.Start.At.Index.Value + 1} - {group.Last.Index.Value}, the last of term {group.Last.Term.Value}; {group.HardState}"),
+            .. verdict.Groups.Select(static group =>
+                $"entries   {group.Start.At.Index.Value + 1} - {group.Last.Index.Value}, the last of term {group.Last.Term.Value}; {group.HardState}"
+            ),
             verdict.Explanation,
             .. verdict.Notes,
         ];
-        Add($"data/{Path.GetFileName(Path.GetFullPath(directory))}.txt", string.Join('\n', lines.Where(static line => line.Length > 0)) + "\n");
+        Add(
+            $"data/{Path.GetFileName(Path.GetFullPath(directory))}.txt",
+            string.Join('\n', lines.Where(static line => line.Length > 0)) + "\n"
+        );
     }
 
     internal async Task WriteAsync(string path)
@@ -89,7 +121,12 @@ internal sealed class SupportBundle(Redactor redactor)
         }
     }
 
-    private static async Task<string> FetchAsync(Invocation run, NodeAddress node, string path, CancellationToken cancellation)
+    private static async Task<string> FetchAsync(
+        Invocation run,
+        NodeAddress node,
+        string path,
+        CancellationToken cancellation
+    )
     {
         using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         bound.CancelAfter(run.Timeout);

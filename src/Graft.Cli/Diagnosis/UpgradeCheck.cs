@@ -32,7 +32,8 @@ internal static class UpgradeCheck
                 CheckLevel.Warn,
                 $"don't restart a node with graft {offered} yet",
                 "while one restarts, the others have to be a majority, and well: first do what is said above",
-                Help);
+                Help
+            );
             return;
         }
 
@@ -43,8 +44,9 @@ internal static class UpgradeCheck
                 ? $"the cluster can go over to graft {offered}, one node after the other"
                 : $"the cluster can go on to graft {offered}: {done} of {versions.Count} nodes run it",
             $"until the last node runs it, you can go back: install graft {before} again. After that only a backup "
-            + "leads back, so make one now",
-            Help);
+                + "leads back, so make one now",
+            Help
+        );
     }
 
     private static bool IsOlder(string version, string offered) =>

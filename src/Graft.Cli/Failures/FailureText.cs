@@ -9,20 +9,21 @@ internal static class FailureText
     // The wrap column, at which the code on the first line is right-aligned. Suggested commands are not wrapped.
     private const int Width = 78;
 
-    internal static string NameOf(FailureCode code) => code switch
-    {
-        FailureCode.Error => "error",
-        FailureCode.Usage => "usage",
-        FailureCode.Unreachable => "unreachable",
-        FailureCode.Auth => "auth",
-        FailureCode.NoQuorum => "no-quorum",
-        FailureCode.Refused => "refused",
-        FailureCode.Sql => "sql",
-        FailureCode.Findings => "findings",
-        FailureCode.UnknownOutcome => "unknown-outcome",
-        FailureCode.Incompatible => "incompatible",
-        FailureCode.Interrupted => "interrupted",
-    };
+    internal static string NameOf(FailureCode code) =>
+        code switch
+        {
+            FailureCode.Error => "error",
+            FailureCode.Usage => "usage",
+            FailureCode.Unreachable => "unreachable",
+            FailureCode.Auth => "auth",
+            FailureCode.NoQuorum => "no-quorum",
+            FailureCode.Refused => "refused",
+            FailureCode.Sql => "sql",
+            FailureCode.Findings => "findings",
+            FailureCode.UnknownOutcome => "unknown-outcome",
+            FailureCode.Incompatible => "incompatible",
+            FailureCode.Interrupted => "interrupted",
+        };
 
     /// <summary>
     /// Formats a failure for users: the message and code, details, outcome and hints. Ends with a newline.
@@ -33,7 +34,10 @@ internal static class FailureText
     {
         string code = $"[{NameOf(failure.Code)}]";
         string[] head = [.. Words.Wrap($"error: {failure.Message}", Width - 1 - code.Length)];
-        var text = new StringBuilder(head[0]).Append(' ', Math.Max(1, Width - head[0].Length - code.Length)).Append(code).Append('\n');
+        var text = new StringBuilder(head[0])
+            .Append(' ', Math.Max(1, Width - head[0].Length - code.Length))
+            .Append(code)
+            .Append('\n');
         foreach (string line in head.Skip(1))
         {
             text.Append("  ").Append(line).Append('\n');
@@ -52,7 +56,9 @@ internal static class FailureText
         string lead = "  try: ";
         foreach (string hint in failure.Hints)
         {
-            text.Append(lead).Append(hint.StartsWith("graft ", StringComparison.Ordinal) ? name + hint["graft".Length..] : hint).Append('\n');
+            text.Append(lead)
+                .Append(hint.StartsWith("graft ", StringComparison.Ordinal) ? name + hint["graft".Length..] : hint)
+                .Append('\n');
             lead = "       ";
         }
 
@@ -61,28 +67,32 @@ internal static class FailureText
     }
 
     /// <summary>Formats a failure for scripts, as one newline-terminated line of JSON.</summary>
-    internal static string ForScripts(Failure failure) => JsonText.Of(json =>
-    {
-        json.WriteStartObject();
-        json.WriteStartObject("error");
-        json.WriteString("code", NameOf(failure.Code));
-        json.WriteString("message", failure.Message);
-        if (failure.Outcome != Outcome.None)
+    internal static string ForScripts(Failure failure) =>
+        JsonText.Of(json =>
         {
-            json.WriteString("outcome", failure.Outcome switch
+            json.WriteStartObject();
+            json.WriteStartObject("error");
+            json.WriteString("code", NameOf(failure.Code));
+            json.WriteString("message", failure.Message);
+            if (failure.Outcome != Outcome.None)
             {
-                Outcome.NotApplied => "not-applied",
-                Outcome.Partial => "partial",
-                _ => "unknown",
-            });
-        }
+                json.WriteString(
+                    "outcome",
+                    failure.Outcome switch
+                    {
+                        Outcome.NotApplied => "not-applied",
+                        Outcome.Partial => "partial",
+                        _ => "unknown",
+                    }
+                );
+            }
 
-        json.WriteBoolean("retryable", failure.IsRetryable);
-        WriteLines(json, "facts", failure.Facts);
-        WriteLines(json, "hints", failure.Hints);
-        json.WriteEndObject();
-        json.WriteEndObject();
-    });
+            json.WriteBoolean("retryable", failure.IsRetryable);
+            WriteLines(json, "facts", failure.Facts);
+            WriteLines(json, "hints", failure.Hints);
+            json.WriteEndObject();
+            json.WriteEndObject();
+        });
 
     private static void WriteLines(Utf8JsonWriter json, string name, IReadOnlyCollection<string> lines)
     {
@@ -98,11 +108,12 @@ internal static class FailureText
         }
     }
 
-    private static string? Describe(Outcome outcome) => outcome switch
-    {
-        Outcome.NotApplied => "NOT applied",
-        Outcome.Partial => "PARTIAL - the statements without an error took effect",
-        Outcome.Unknown => "UNKNOWN - it may have been applied, or may be later",
-        _ => null,
-    };
+    private static string? Describe(Outcome outcome) =>
+        outcome switch
+        {
+            Outcome.NotApplied => "NOT applied",
+            Outcome.Partial => "PARTIAL - the statements without an error took effect",
+            Outcome.Unknown => "UNKNOWN - it may have been applied, or may be later",
+            _ => null,
+        };
 }

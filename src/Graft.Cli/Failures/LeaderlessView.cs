@@ -28,6 +28,9 @@ internal sealed record LeaderlessView(GroupInfo Seen, ImmutableArray<LeaderlessV
         /// <summary>The name and address, as far as they are known.</summary>
         internal string Described => Name.Length > 0 && Address.Length > 0 ? $"{Name} ({Address})" : DisplayName;
 
-        internal string DisplayName => Name.Length > 0 ? Name : Address.Length > 0 ? Address : Member.Id.ToString();
+        internal string DisplayName =>
+            Name.Length > 0 ? Name
+            : Address.Length > 0 ? Address
+            : Member.Id.ToString();
     }
 }

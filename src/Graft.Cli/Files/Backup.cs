@@ -34,7 +34,8 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         bool replaces,
         bool isStale,
         CancellationToken cancellation,
-        string? name = null)
+        string? name = null
+    )
     {
         ThrowIfExists(path, replaces);
         ulong index = await IndexAsync(run, connection, isStale, cancellation);
@@ -49,7 +50,12 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw new FailureException(new Failure(FailureCode.Error, $"'{path}' can't be written") { Facts = [failed.Message.Replace(partial, path, StringComparison.Ordinal).TrimEnd('.')] });
+            throw new FailureException(
+                new Failure(FailureCode.Error, $"'{path}' can't be written")
+                {
+                    Facts = [failed.Message.Replace(partial, path, StringComparison.Ordinal).TrimEnd('.')],
+                }
+            );
         }
         finally
         {
@@ -63,7 +69,11 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     /// <exception cref="FailureException">
     /// The path is a directory, or the file exists and may not be overwritten.
     /// </exception>
-    internal static void ThrowIfExists(string path, bool replaces, string advice = "--force replaces it, when the new one is complete")
+    internal static void ThrowIfExists(
+        string path,
+        bool replaces,
+        string advice = "--force replaces it, when the new one is complete"
+    )
     {
         if (Directory.Exists(path))
         {
@@ -72,27 +82,40 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
 
         if (!replaces && File.Exists(path))
         {
-            throw new FailureException(new Failure(FailureCode.Refused, $"the file '{path}' exists already")
-            {
-                Facts = [advice],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"the file '{path}' exists already") { Facts = [advice] }
+            );
         }
     }
 
     /// <summary>Returns the nodes to try over HTTP: the seeds first, then the members that they know of.</summary>
-    internal static async Task<IReadOnlyList<NodeAddress>> NodesAsync(Invocation run, Connection connection, CancellationToken cancellation)
+    internal static async Task<IReadOnlyList<NodeAddress>> NodesAsync(
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellation
+    )
     {
         GroupInfo? seen = await connection.TryDescribeAsync(cancellation);
-        IEnumerable<NodeAddress> others = (seen?.Addresses ?? []).Where(static row => row.Address.Length > 0).Select(static row => NodeAddress.Parse(row.Address));
+        IEnumerable<NodeAddress> others = (seen?.Addresses ?? [])
+            .Where(static row => row.Address.Length > 0)
+            .Select(static row => NodeAddress.Parse(row.Address));
         return [.. run.Seeds.Addresses.Concat(others).Distinct()];
     }
 
-    private static async Task<ulong> IndexAsync(Invocation run, Connection connection, bool isStale, CancellationToken cancellation)
+    private static async Task<ulong> IndexAsync(
+        Invocation run,
+        Connection connection,
+        bool isStale,
+        CancellationToken cancellation
+    )
     {
         ReadConsistency freshness = isStale ? ReadConsistency.Local : ReadConsistency.Linearizable;
         var query = new SqlQuery([new SqlStatement("SELECT 1")]) { TimeMax = run.Timeout };
         QueryResult read = await connection.CallAsync(
-            CallKind.Read, async (client, cancel) => await client.QueryAsync(SqlWire.Encode(query), freshness, default, cancel), cancellation);
+            CallKind.Read,
+            async (client, cancel) => await client.QueryAsync(SqlWire.Encode(query), freshness, default, cancel),
+            cancellation
+        );
         return read.Applied.Value;
     }
 
@@ -107,7 +130,12 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     }
 
     private static async Task<string> DownloadAsync(
-        Invocation run, NodeHttp http, string path, string address, CancellationToken cancellation)
+        Invocation run,
+        NodeHttp http,
+        string path,
+        string address,
+        CancellationToken cancellation
+    )
     {
         using var standstill = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         standstill.CancelAfter(CopyMax);
@@ -146,7 +174,13 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         }
     }
 
-    private static async Task<int> ReadAsync(NodeHttp http, Stream body, byte[] buffer, CancellationToken standstill, CancellationToken cancellation)
+    private static async Task<int> ReadAsync(
+        NodeHttp http,
+        Stream body,
+        byte[] buffer,
+        CancellationToken standstill,
+        CancellationToken cancellation
+    )
     {
         try
         {
@@ -158,9 +192,17 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         }
         catch (OperationCanceledException)
         {
-            throw new FailureException(cancellation.IsCancellationRequested
-                ? new Failure(FailureCode.Interrupted, "interrupted; nothing was written")
-                : new Failure(FailureCode.Unreachable, $"{http.Node} has sent nothing for {Durations.Format(StallTimeout)}") { IsRetryable = true });
+            throw new FailureException(
+                cancellation.IsCancellationRequested
+                    ? new Failure(FailureCode.Interrupted, "interrupted; nothing was written")
+                    : new Failure(
+                        FailureCode.Unreachable,
+                        $"{http.Node} has sent nothing for {Durations.Format(StallTimeout)}"
+                    )
+                    {
+                        IsRetryable = true,
+                    }
+            );
         }
     }
 }

@@ -11,9 +11,18 @@ internal sealed class BoundedStream(FileStream file, long length) : PlainStream
 
     public override long Length => length;
 
-    public override long Position { get => file.Position; set => file.Position = value; }
+    public override long Position
+    {
+        get => file.Position;
+        set => file.Position = value;
+    }
 
-    public override int Read(Span<byte> buffer) => file.Read(buffer[..(int)Math.Clamp(length - file.Position, 0, buffer.Length)]);
+    public override int Read(Span<byte> buffer) =>
+        file.Read(buffer[..(int)Math.Clamp(length - file.Position, 0, buffer.Length)]);
 
-    public override long Seek(long offset, SeekOrigin origin) => file.Seek(origin == SeekOrigin.End ? length + offset : offset, origin == SeekOrigin.End ? SeekOrigin.Begin : origin);
+    public override long Seek(long offset, SeekOrigin origin) =>
+        file.Seek(
+            origin == SeekOrigin.End ? length + offset : offset,
+            origin == SeekOrigin.End ? SeekOrigin.Begin : origin
+        );
 }

@@ -14,7 +14,8 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     internal long Rows => Tables.Sum(static table => table.Rows);
 
     /// <summary>A summary such as "2 tables, 1,640,012 rows, 112 MB".</summary>
-    internal string Summary => $"{Words.Count(Tables.Count, "table")}, {Words.Count(Rows, "row")}, {Words.Bytes(Bytes)}";
+    internal string Summary =>
+        $"{Words.Count(Tables.Count, "table")}, {Words.Count(Rows, "row")}, {Words.Bytes(Bytes)}";
 
     /// <summary>Reads and verifies a whole database file.</summary>
     /// <param name="path">The file.</param>
@@ -33,7 +34,9 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
             using DatabaseFile file = DatabaseFile.Open(path, library);
             if (!isToBeLoaded && file.FindFault() is { } fault)
             {
-                throw new FailureException(new Failure(FailureCode.Refused, $"the database '{path}' is damaged") { Facts = [fault] });
+                throw new FailureException(
+                    new Failure(FailureCode.Refused, $"the database '{path}' is damaged") { Facts = [fault] }
+                );
             }
 
             if (isToBeLoaded && file.FindRefusal() is { } refusal)
@@ -48,7 +51,12 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
         }
         catch (DatabaseFileException unreadable)
         {
-            throw new FailureException(new Failure(FailureCode.Refused, $"'{path}' can't be read as a database") { Facts = [unreadable.Message] });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"'{path}' can't be read as a database")
+                {
+                    Facts = [unreadable.Message],
+                }
+            );
         }
     }
 }

@@ -29,14 +29,16 @@ internal sealed class LoginPage : IDisposable
         }
 
         using var file = new StreamWriter(path, options);
-        file.Write($"""
+        file.Write(
+            $"""
             <!doctype html>
             <meta charset="utf-8">
             <meta name="referrer" content="no-referrer">
             <meta http-equiv="refresh" content="0; url={WebUtility.HtmlEncode(address)}">
             <title>Graft</title>
 
-            """);
+            """
+        );
         return new LoginPage(path);
     }
 

@@ -21,12 +21,17 @@ internal static class NewFile
     /// <exception cref="FailureException">The file can't be written.</exception>
     internal static async Task ReplaceAsync(string path, string text, bool isSecret = false, bool followsLink = false)
     {
-        string target = (followsLink && File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName : null) ?? Path.GetFullPath(path);
+        string target = (
+            followsLink && File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName : null
+        ) ?? Path.GetFullPath(path);
         string partial = PartialOf(target);
         try
         {
             Directory.CreateDirectory(Path.GetDirectoryName(target)!);
-            UnixFileMode mode = isSecret ? OwnerOnly : !OperatingSystem.IsWindows() && followsLink && File.Exists(target) ? File.GetUnixFileMode(target) : Everybody;
+            UnixFileMode mode =
+                isSecret ? OwnerOnly
+                : !OperatingSystem.IsWindows() && followsLink && File.Exists(target) ? File.GetUnixFileMode(target)
+                : Everybody;
             await using (var writer = new StreamWriter(partial, Options(mode)))
             {
                 await writer.WriteAsync(text);
@@ -42,7 +47,12 @@ internal static class NewFile
                 File.Delete(partial);
             }
 
-            throw new FailureException(new Failure(FailureCode.Error, $"'{path}' can't be written") { Facts = [failed.Message.Replace(partial, target, StringComparison.Ordinal).TrimEnd('.')] });
+            throw new FailureException(
+                new Failure(FailureCode.Error, $"'{path}' can't be written")
+                {
+                    Facts = [failed.Message.Replace(partial, target, StringComparison.Ordinal).TrimEnd('.')],
+                }
+            );
         }
     }
 
@@ -65,7 +75,13 @@ internal static class NewFile
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw new FailureException(new Failure(FailureCode.Refused, $"other users can read {path}, and you may not change that") { Facts = [failed.Message.TrimEnd('.')], Outcome = Outcome.NotApplied });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"other users can read {path}, and you may not change that")
+                {
+                    Facts = [failed.Message.TrimEnd('.')],
+                    Outcome = Outcome.NotApplied,
+                }
+            );
         }
     }
 
@@ -78,7 +94,12 @@ internal static class NewFile
 
     private static FileStreamOptions Options(UnixFileMode mode)
     {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = 0 };
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.Write,
+            BufferSize = 0,
+        };
         if (!OperatingSystem.IsWindows())
         {
             options.UnixCreateMode = mode;

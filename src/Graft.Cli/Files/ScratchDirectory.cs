@@ -28,10 +28,9 @@ internal sealed class ScratchDirectory : IDisposable
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw new FailureException(new Failure(FailureCode.Error, $"'{file}' can't be written")
-            {
-                Facts = [failed.Message.TrimEnd('.')],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Error, $"'{file}' can't be written") { Facts = [failed.Message.TrimEnd('.')] }
+            );
         }
     }
 

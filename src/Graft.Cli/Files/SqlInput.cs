@@ -10,12 +10,21 @@ internal sealed class SqlInput
 {
     internal const string Explaining = "EXPLAIN QUERY PLAN ";
 
-    private readonly Argument<string?> _sql = new("sql") { Description = "The SQL; - reads it from the standard input", Arity = ArgumentArity.ZeroOrOne };
-    private readonly Option<string?> _file = new("--file", "-f") { Description = "Read the SQL from a file", HelpName = "path" };
+    private readonly Argument<string?> _sql = new("sql")
+    {
+        Description = "The SQL; - reads it from the standard input",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+    private readonly Option<string?> _file = new("--file", "-f")
+    {
+        Description = "Read the SQL from a file",
+        HelpName = "path",
+    };
 
     private readonly Option<string[]> _parameters = new("--param", "-p")
     {
-        Description = "A value for :name, @name or $name in the SQL: a number, NULL, x'beef' or text. In single quotes it's always text; may be repeated",
+        Description =
+            "A value for :name, @name or $name in the SQL: a number, NULL, x'beef' or text. In single quotes it's always text; may be repeated",
         HelpName = "name=value",
     };
 
@@ -32,7 +41,10 @@ internal sealed class SqlInput
         string? file = run.Typed.GetValue(_file);
         if (sql is null == file is null)
         {
-            throw Failure.Usage("expected SQL as one argument, '-' for the input, or -f FILE", $"graft {run.Typed.CommandResult.Command.Name} \"SELECT 1\"");
+            throw Failure.Usage(
+                "expected SQL as one argument, '-' for the input, or -f FILE",
+                $"graft {run.Typed.CommandResult.Command.Name} \"SELECT 1\""
+            );
         }
 
         if (file is not null)
@@ -45,7 +57,10 @@ internal sealed class SqlInput
         }
         else if (ParseFailure.LooksLikeFlag(sql!))
         {
-            throw Failure.Usage($"'{sql}' is no flag of graft {run.Typed.CommandResult.Command.Name}", $"graft help {run.Typed.CommandResult.Command.Name}");
+            throw Failure.Usage(
+                $"'{sql}' is no flag of graft {run.Typed.CommandResult.Command.Name}",
+                $"graft help {run.Typed.CommandResult.Command.Name}"
+            );
         }
 
         return new SqlStatement(sql!, [.. (run.Typed.GetValue(_parameters) ?? []).Select(ReadParameter)]);

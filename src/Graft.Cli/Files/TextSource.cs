@@ -31,13 +31,21 @@ internal sealed class TextSource : IDisposable
 
         try
         {
-            _encoding = encoding is null ? TextEncoding.Find(Content(), takesEncoding ? "--encoding says which it is" : "save it as UTF-8") : Named(encoding);
+            _encoding = encoding is null
+                ? TextEncoding.Find(Content(), takesEncoding ? "--encoding says which it is" : "save it as UTF-8")
+                : Named(encoding);
         }
         catch (FormatException wrong)
         {
             Dispose();
             string name = ShellWord.Of(path);
-            throw Unreadable(path, wrong.Message, takesEncoding ? $"graft import {name} --encoding windows-1252 --dry-run" : $"iconv -f windows-1252 -t utf-8 {name}");
+            throw Unreadable(
+                path,
+                wrong.Message,
+                takesEncoding
+                    ? $"graft import {name} --encoding windows-1252 --dry-run"
+                    : $"iconv -f windows-1252 -t utf-8 {name}"
+            );
         }
     }
 
@@ -52,12 +60,19 @@ internal sealed class TextSource : IDisposable
     /// <param name="input">Opens the stream for <see cref="Input"/>. If null, that name has no special meaning.</param>
     /// <param name="takesEncoding">Whether the command has an <c>--encoding</c> flag that hints can refer to.</param>
     /// <exception cref="FailureException">The input doesn't exist or can't be read.</exception>
-    internal static TextSource Open(string path, string? encoding = null, Func<Stream>? input = null, bool takesEncoding = false)
+    internal static TextSource Open(
+        string path,
+        string? encoding = null,
+        Func<Stream>? input = null,
+        bool takesEncoding = false
+    )
     {
         bool isInput = path == Input && input is not null;
         if (!isInput && !File.Exists(path))
         {
-            throw Failure.Usage(Directory.Exists(path) ? $"'{path}' is a directory; name a file" : $"there is no file '{path}'");
+            throw Failure.Usage(
+                Directory.Exists(path) ? $"'{path}' is a directory; name a file" : $"there is no file '{path}'"
+            );
         }
 
         try
@@ -89,16 +104,34 @@ internal sealed class TextSource : IDisposable
     internal bool HasSql => (_sqlLength ??= SqlLength()) > 0;
 
     /// <summary>Opens the whole text from the start. Only one reader can be used at a time.</summary>
-    internal StreamReader OpenText() => new(Content(), _encoding.Encoding, detectEncodingFromByteOrderMarks: true, bufferSize: 1 << 16, leaveOpen: true);
+    internal StreamReader OpenText() =>
+        new(
+            Content(),
+            _encoding.Encoding,
+            detectEncodingFromByteOrderMarks: true,
+            bufferSize: 1 << 16,
+            leaveOpen: true
+        );
 
     /// <summary>
     /// Like <c>OpenText</c>, but omits trailing NUL bytes and whitespace. A full disk can leave these at the end of a
     /// file, and SQLite stops reading at a NUL.
     /// </summary>
-    internal StreamReader OpenSql() => new(Content(_sqlLength ??= SqlLength()), _encoding.Encoding, detectEncodingFromByteOrderMarks: true, bufferSize: 1 << 16, leaveOpen: true);
+    internal StreamReader OpenSql() =>
+        new(
+            Content(_sqlLength ??= SqlLength()),
+            _encoding.Encoding,
+            detectEncodingFromByteOrderMarks: true,
+            bufferSize: 1 << 16,
+            leaveOpen: true
+        );
 
     /// <summary>Converts a read error to a command failure.</summary>
-    internal FailureException Unreadable(Exception wrong) => Unreadable(Path, wrong is DecoderFallbackException ? $"it isn't {_encoding.Name}: {wrong.Message}" : wrong.Message);
+    internal FailureException Unreadable(Exception wrong) =>
+        Unreadable(
+            Path,
+            wrong is DecoderFallbackException ? $"it isn't {_encoding.Name}: {wrong.Message}" : wrong.Message
+        );
 
     public void Dispose()
     {
@@ -171,13 +204,21 @@ internal sealed class TextSource : IDisposable
         FileTypeSniffer.IsDatabase(head)
             ? Failure.Usage(
                 $"'{path}' is a whole database, which takes the place of all data",
-                $"graft restore {ShellWord.Of(path)} --dry-run")
+                $"graft restore {ShellWord.Of(path)} --dry-run"
+            )
         : FileTypeSniffer.Describe(isNamed ? head.AsSpan(0, Math.Min(head.Length, 16)) : head) is { } what
             ? Failure.Usage($"'{path}' is {what}")
         : null;
 
     private static FailureException Unreadable(string path, string reason, params string[] hints) =>
-        new(new Failure(FailureCode.Usage, $"'{path}' can't be read to its end") { Facts = [reason], Outcome = Outcome.NotApplied, Hints = [.. hints] });
+        new(
+            new Failure(FailureCode.Usage, $"'{path}' can't be read to its end")
+            {
+                Facts = [reason],
+                Outcome = Outcome.NotApplied,
+                Hints = [.. hints],
+            }
+        );
 
     private BoundedStream Content(long? length = null)
     {

@@ -7,9 +7,14 @@ namespace Graft.Cli;
 /// <param name="progress">Receives the number of bytes sent so far.</param>
 internal sealed class UploadContent(FileStream file, Action<long> progress) : HttpContent
 {
-    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => SerializeToStreamAsync(stream, context, CancellationToken.None);
+    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
+        SerializeToStreamAsync(stream, context, CancellationToken.None);
 
-    protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken)
+    protected override async Task SerializeToStreamAsync(
+        Stream stream,
+        TransportContext? context,
+        CancellationToken cancellationToken
+    )
     {
         byte[] buffer = new byte[256 << 10];
         long sent = 0;

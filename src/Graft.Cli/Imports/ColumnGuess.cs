@@ -39,16 +39,26 @@ internal sealed class ColumnGuess(bool hasDecimalComma = false)
             {
                 return _hasTypedNumber && (_hasTypedText || (_hasInteger && (_hasFraction || _hasWholeReal))) ? ""
                     : _hasTypedText ? "TEXT"
-                    : _hasInteger ? "INTEGER" : "REAL";
+                    : _hasInteger ? "INTEGER"
+                    : "REAL";
             }
 
             bool hasReal = _hasFraction || _hasWholeReal;
-            return _hasWords || (_hasInteger && _hasWholeReal) ? _decimals <= 0 || Rounded is not null ? "TEXT"
-                    : RoundedAsReal is null ? "REAL" : "NUMERIC"
-                : _hasInteger && hasReal ? "NUMERIC"
-                : hasReal ? "REAL"
-                : _hasInteger ? "INTEGER"
-                : _hasEmptyText ? "TEXT" : "";
+            return _hasWords || (_hasInteger && _hasWholeReal)
+                ? _decimals <= 0 || Rounded is not null
+                    ? "TEXT"
+                    : RoundedAsReal is null
+                        ? "REAL"
+                        : "NUMERIC"
+                : _hasInteger && hasReal
+                    ? "NUMERIC"
+                    : hasReal
+                        ? "REAL"
+                        : _hasInteger
+                            ? "INTEGER"
+                            : _hasEmptyText
+                                ? "TEXT"
+                                : "";
         }
     }
 

@@ -12,14 +12,18 @@ internal sealed class CsvFile : RowFile
     private bool[] _isLeftOut = [];
     private int _width;
 
-    internal CsvFile(TextSource source, ImportOptions options) : base(source)
+    internal CsvFile(TextSource source, ImportOptions options)
+        : base(source)
     {
         _options = options;
         _skippedLines = options.SkippedLines;
         char? separator = options.Separator;
 
         // Excel's separator directive, such as "sep=;".
-        if (FirstLine(source, _skippedLines) is { Length: 5 } line && line.StartsWith("sep=", StringComparison.OrdinalIgnoreCase))
+        if (
+            FirstLine(source, _skippedLines) is { Length: 5 } line
+            && line.StartsWith("sep=", StringComparison.OrdinalIgnoreCase)
+        )
         {
             separator ??= line[4];
             _skippedLines++;
@@ -30,17 +34,26 @@ internal sealed class CsvFile : RowFile
             : CsvShapeGuess.Find(source, options.UsualSeparator, options.HasQuotes, _skippedLines);
     }
 
-    internal override string ReadAs => $"{_shape.Name}, {Source.EncodingName}, {(HasNames ? "names in the first line" : "no names")}";
+    internal override string ReadAs =>
+        $"{_shape.Name}, {Source.EncodingName}, {(HasNames ? "names in the first line" : "no names")}";
 
     internal override IEnumerable<ImportRow> ReadRows()
     {
         bool[] isEmptyForNull = [.. Columns.Zip(Guesses, IsEmptyForNull)];
-        return ReadCounted().Select(row => new ImportRow(
-            row.Line,
-            [
-                .. row.Cells.Where((_, column) => !_isLeftOut[column])
-                    .Select((cell, column) => cell is null || (cell.Length == 0 && isEmptyForNull[column]) ? SqlValue.Null : SqlValue.FromText(cell)),
-            ]));
+        return ReadCounted()
+            .Select(row => new ImportRow(
+                row.Line,
+                [
+                    .. row
+                        .Cells.Where((_, column) => !_isLeftOut[column])
+                        .Select(
+                            (cell, column) =>
+                                cell is null || (cell.Length == 0 && isEmptyForNull[column])
+                                    ? SqlValue.Null
+                                    : SqlValue.FromText(cell)
+                        ),
+                ]
+            ));
     }
 
     private protected override void Survey()
@@ -50,14 +63,17 @@ internal sealed class CsvFile : RowFile
 
         // Files with decimal commas use semicolons as separators.
         bool mayHaveCommas = _shape.Separator == ';';
-        ColumnGuess[] withCommas =
-            mayHaveCommas ? [.. first.Select(static _ => new ColumnGuess(hasDecimalComma: true))] : [];
+        ColumnGuess[] withCommas = mayHaveCommas
+            ? [.. first.Select(static _ => new ColumnGuess(hasDecimalComma: true))]
+            : [];
         long emptyAtEnd = 0;
         foreach ((long line, string?[] cells) in ReadAll())
         {
             if (cells.Length != first.Length)
             {
-                throw new FormatException($"line {Words.Number(line)} has {Words.Count(cells.Length, "cell")}, and the first has {first.Length}; if there are lines above the table, --skip-lines ignores them");
+                throw new FormatException(
+                    $"line {Words.Number(line)} has {Words.Count(cells.Length, "cell")}, and the first has {first.Length}; if there are lines above the table, --skip-lines ignores them"
+                );
             }
 
             for (int column = 0; column < cells.Length; column++)
@@ -77,14 +93,17 @@ internal sealed class CsvFile : RowFile
         Rows -= emptyAtEnd;
         if (emptyAtEnd > 0)
         {
-            Notes.Add($"{Words.Count(emptyAtEnd, "row")} of empty cells at the end {(emptyAtEnd == 1 ? "is" : "are")} left out");
+            Notes.Add(
+                $"{Words.Count(emptyAtEnd, "row")} of empty cells at the end {(emptyAtEnd == 1 ? "is" : "are")} left out"
+            );
         }
 
         NameColumns(
             first,
             mayHaveCommas
                 ? [.. guesses.Zip(withCommas, static (point, comma) => comma.HasDecimalComma ? comma : point)]
-                : guesses);
+                : guesses
+        );
     }
 
     // Returns the column names. Unnamed columns have a null or empty name.
@@ -108,14 +127,23 @@ internal sealed class CsvFile : RowFile
                 }
             }
 
-            HasNames = HeaderGuess.HasNames(first, rest, [.. _options.ExistingColumns.Select(static column => column.Name)], _options.SkippedLines > 0);
+            HasNames = HeaderGuess.HasNames(
+                first,
+                rest,
+                [.. _options.ExistingColumns.Select(static column => column.Name)],
+                _options.SkippedLines > 0
+            );
         }
 
         string?[] names = HasNames ? [.. first.Select(static cell => cell?.Trim())] : new string?[first.Length];
         if (_options.Names.Count > 0)
         {
-            names = _options.Names.Count == first.Length ? [.. _options.Names]
-                : throw new FormatException($"--names has {Words.Count(_options.Names.Count, "name")}, and the file has {Words.Count(first.Length, "column")}");
+            names =
+                _options.Names.Count == first.Length
+                    ? [.. _options.Names]
+                    : throw new FormatException(
+                        $"--names has {Words.Count(_options.Names.Count, "name")}, and the file has {Words.Count(first.Length, "column")}"
+                    );
         }
 
         return names;
@@ -127,10 +155,15 @@ internal sealed class CsvFile : RowFile
         int unnamed = names.Where((name, column) => string.IsNullOrEmpty(name) && guesses[column].HasValues).Count();
         if (HasNames && _options.HasNames is null && unnamed > 1)
         {
-            throw new FormatException($"the first line has names for {names.Length - unnamed} of {names.Length} columns; if the names stand further down, --skip-lines leaves out what is above them, and --header takes these");
+            throw new FormatException(
+                $"the first line has names for {names.Length - unnamed} of {names.Length} columns; if the names stand further down, --skip-lines leaves out what is above them, and --header takes these"
+            );
         }
 
-        _isLeftOut = [.. names.Select((name, column) => HasNames && string.IsNullOrEmpty(name) && !guesses[column].HasValues)];
+        _isLeftOut =
+        [
+            .. names.Select((name, column) => HasNames && string.IsNullOrEmpty(name) && !guesses[column].HasValues),
+        ];
         var lastNumbers = new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase);
         for (int column = 0; column < names.Length; column++)
         {
@@ -149,7 +182,11 @@ internal sealed class CsvFile : RowFile
 
             if (HasNames && free != names[column])
             {
-                Notes.Add(name == free ? $"column {column + 1} has no name, and is called {free}" : $"a second column {name} is called {free}");
+                Notes.Add(
+                    name == free
+                        ? $"column {column + 1} has no name, and is called {free}"
+                        : $"a second column {name} is called {free}"
+                );
             }
 
             AddColumn(free, guesses[column]);
@@ -162,7 +199,11 @@ internal sealed class CsvFile : RowFile
 
     // An existing table may store numbers as text.
     private bool IsEmptyForNull(string column, ColumnGuess guess) =>
-        guess.IsEmptyForNull && !_options.ExistingColumns.Any(there => there.Name.Equals(column, StringComparison.OrdinalIgnoreCase) && there.Type.Contains("TEXT", StringComparison.OrdinalIgnoreCase));
+        guess.IsEmptyForNull
+        && !_options.ExistingColumns.Any(there =>
+            there.Name.Equals(column, StringComparison.OrdinalIgnoreCase)
+            && there.Type.Contains("TEXT", StringComparison.OrdinalIgnoreCase)
+        );
 
     private static string FirstLine(TextSource source, long skipped)
     {

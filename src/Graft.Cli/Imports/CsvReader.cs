@@ -66,7 +66,8 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
             if (cells.Count == CellsMax)
             {
                 throw new FormatException(
-                    $"line {Words.Number(Line)} has more than {Words.Number(CellsMax)} cells; check --separator");
+                    $"line {Words.Number(Line)} has more than {Words.Number(CellsMax)} cells; check --separator"
+                );
             }
 
             cells.Add(ReadCell());
@@ -122,7 +123,9 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
             switch (read)
             {
                 case < 0:
-                    throw new FormatException($"line {Words.Number(Line)}: a cell begins with a quote mark there and never ends; --no-quotes treats quote marks as text");
+                    throw new FormatException(
+                        $"line {Words.Number(Line)}: a cell begins with a quote mark there and never ends; --no-quotes treats quote marks as text"
+                    );
                 case '"' when input.Peek() == '"':
                     _ = input.Read();
                     Append('"');
@@ -143,14 +146,17 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
         {
             throw new FormatException(
                 $"line {Words.Number(Line)} begins a record of more than {RecordLengthMax >> 20} MiB, which is the "
-                + "limit for a row; check for a quote mark that is never closed");
+                    + "limit for a row; check for a quote mark that is never closed"
+            );
         }
 
         _cell.Append(character);
     }
 
     private FormatException Misplaced() =>
-        new($"line {Words.Number(Line)}: text stands behind the closing quote mark of a cell; a quote mark within a cell is written twice, and --no-quotes takes all of them for text");
+        new(
+            $"line {Words.Number(Line)}: text stands behind the closing quote mark of a cell; a quote mark within a cell is written twice, and --no-quotes takes all of them for text"
+        );
 
     private void TakeSpace()
     {

@@ -8,14 +8,16 @@ namespace Graft.Cli;
 /// <param name="SkipsSpace">Whether a space after a separator is part of the separator.</param>
 internal readonly record struct CsvShape(char Separator, bool HasQuotes = true, bool SkipsSpace = false)
 {
-    internal string Name => $"{NameOf(Separator)}{(SkipsSpace ? " with spaces" : "")}{(HasQuotes ? "" : ", quote marks as text")}";
+    internal string Name =>
+        $"{NameOf(Separator)}{(SkipsSpace ? " with spaces" : "")}{(HasQuotes ? "" : ", quote marks as text")}";
 
-    internal static string NameOf(char separator) => separator switch
-    {
-        ',' => "commas",
-        ';' => "semicolons",
-        '\t' => "tabs",
-        '|' => "bars",
-        _ => $"'{separator}'",
-    };
+    internal static string NameOf(char separator) =>
+        separator switch
+        {
+            ',' => "commas",
+            ';' => "semicolons",
+            '\t' => "tabs",
+            '|' => "bars",
+            _ => $"'{separator}'",
+        };
 }

@@ -16,25 +16,37 @@ internal static class CsvShapeGuess
     /// <exception cref="FormatException">More than one separator fits.</exception>
     internal static CsvShape Find(TextSource source, char usual, bool hasQuotes, long skippedLines)
     {
-        Candidate[] all = [.. Separators.OrderByDescending(separator => separator == usual).Select(separator => Try(source, separator, hasQuotes, skippedLines))];
+        Candidate[] all =
+        [
+            .. Separators
+                .OrderByDescending(separator => separator == usual)
+                .Select(separator => Try(source, separator, hasQuotes, skippedLines)),
+        ];
         Candidate[] fitting = [.. all.Where(static each => each.IsRegular)];
         return fitting.Length switch
         {
             1 => fitting[0].Shape,
             0 => all.MaxBy(static each => each.Regular).Shape,
             _ => throw new FormatException(
-                $"it can be read in {fitting.Length} ways: {string.Join(", ", fitting.Select(static each => $"{Words.Count(each.Width, "column")} between {each.Shape.Name}"))}; {Advice}"),
+                $"it can be read in {fitting.Length} ways: {string.Join(", ", fitting.Select(static each => $"{Words.Count(each.Width, "column")} between {each.Shape.Name}"))}; {Advice}"
+            ),
         };
     }
 
     /// <summary>Detects the dialect when the separator is known.</summary>
-    internal static CsvShape With(TextSource source, char separator, bool hasQuotes, long skippedLines) => Try(source, separator, hasQuotes, skippedLines).Shape;
+    internal static CsvShape With(TextSource source, char separator, bool hasQuotes, long skippedLines) =>
+        Try(source, separator, hasQuotes, skippedLines).Shape;
 
     // If every separator is followed by a space, the space is part of the separator, and an opening quote can follow
     // it.
     private static Candidate Try(TextSource source, char separator, bool hasQuotes, long skippedLines)
     {
-        Candidate spaced = Read(source, new CsvShape(separator, hasQuotes, SkipsSpace: true), skippedLines, out bool isSpaced);
+        Candidate spaced = Read(
+            source,
+            new CsvShape(separator, hasQuotes, SkipsSpace: true),
+            skippedLines,
+            out bool isSpaced
+        );
         return isSpaced ? spaced : Read(source, new CsvShape(separator, hasQuotes), skippedLines, out _);
     }
 
@@ -62,7 +74,11 @@ internal static class CsvShapeGuess
             isWhole = false;
         }
 
-        (int width, int count) = widths.Where(static each => each.Key > 1).OrderByDescending(static each => each.Value).Select(static each => (each.Key, each.Value)).FirstOrDefault();
+        (int width, int count) = widths
+            .Where(static each => each.Key > 1)
+            .OrderByDescending(static each => each.Value)
+            .Select(static each => (each.Key, each.Value))
+            .FirstOrDefault();
         isSpaced = count > 0 && reader.IsSpaced;
         return new Candidate(shape, width, count, isWhole && width > 1 && widths.Count == 1);
     }

@@ -12,7 +12,12 @@ internal static class HeaderGuess
     /// Whether the user skipped lines before this record. They may be a header, which an existing table doesn't need.
     /// </param>
     /// <exception cref="FormatException">The record looks like both a header and data.</exception>
-    internal static bool HasNames(string?[] first, IReadOnlyList<ColumnGuess> rest, IReadOnlyList<string> there, bool isBelowOthers)
+    internal static bool HasNames(
+        string?[] first,
+        IReadOnlyList<ColumnGuess> rest,
+        IReadOnlyList<string> there,
+        bool isBelowOthers
+    )
     {
         if (first.Any(cell => cell is not null && there.Contains(cell.Trim(), StringComparer.OrdinalIgnoreCase)))
         {
@@ -36,14 +41,24 @@ internal static class HeaderGuess
             bool isNumber = NumberText.LooksLikeNumber(cell);
             bool isAboveNumbers = rest[column].HasValues && rest[column].IsNumeric;
             looksLikeNames |= !isNumber && isAboveNumbers;
-            value ??= isNumber && (isAboveNumbers || !rest[column].HasValues) && !(IsYear(cell) && !(rest[column].HasValues && rest[column].HasYearsOnly)) ? cell : null;
+            value ??=
+                isNumber
+                && (isAboveNumbers || !rest[column].HasValues)
+                && !(IsYear(cell) && !(rest[column].HasValues && rest[column].HasYearsOnly))
+                    ? cell
+                    : null;
         }
 
         return looksLikeNames && value is not null
-            ? throw new FormatException($"the first record may have names or values: '{value}' looks like a value, and other cells like names; --header says that it has names, --no-header that it has none")
+            ? throw new FormatException(
+                $"the first record may have names or values: '{value}' looks like a value, and other cells like names; --header says that it has names, --no-header that it has none"
+            )
             : value is null;
     }
 
     /// <summary>Whether a cell looks like a year. Years such as 2024 are common column names.</summary>
-    internal static bool IsYear(string cell) => cell.Length == 4 && int.TryParse(cell, NumberStyles.None, CultureInfo.InvariantCulture, out int year) && year is >= 1500 and < 2200;
+    internal static bool IsYear(string cell) =>
+        cell.Length == 4
+        && int.TryParse(cell, NumberStyles.None, CultureInfo.InvariantCulture, out int year)
+        && year is >= 1500 and < 2200;
 }

@@ -32,7 +32,13 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
     /// <param name="first">A statement to include in the first request, which creates the table if it is new.</param>
     /// <param name="total">The total number of steps, if known.</param>
     /// <param name="cancellation">Stops the import between requests.</param>
-    internal async Task SendAsync(IEnumerable<ImportStep> steps, long skip, SqlStatement? first, long? total, CancellationToken cancellation)
+    internal async Task SendAsync(
+        IEnumerable<ImportStep> steps,
+        long skip,
+        SqlStatement? first,
+        long? total,
+        CancellationToken cancellation
+    )
     {
         using var bar = new TransferBar(run, "importing", total, count => Words.Count(count, noun));
         Done = skip;
@@ -70,7 +76,10 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
             (answer, Index) = run.Terminal.Transaction is { } transaction
                 ? (await transaction(request.Statements, cancellation), 0)
                 : await connection.CallAsync(
-                    CallKind.Write, (client, cancel) => WriteAsync(client, request, cancel), cancellation);
+                    CallKind.Write,
+                    (client, cancel) => WriteAsync(client, request, cancel),
+                    cancellation
+                );
         }
         catch (FailureException failed)
         {
@@ -82,11 +91,20 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
             int at = failure.Item - before.Length;
             bool isOfParent = failure.Message.Contains("FOREIGN KEY", StringComparison.Ordinal);
             string where = at >= 0 && at < _batch.Count && !isOfParent ? $"line {Words.Number(_batch[at].Line)}: " : "";
-            throw new FailureException(WithProgress(new Failure(FailureCode.Sql, $"{where}{failure.Message}")
-            {
-                // Foreign keys are checked after the last step, which may not be the one that violates them.
-                Facts = isOfParent ? [$"one of lines {Words.Number(_batch[0].Line)} to {Words.Number(_batch[^1].Line)} refers to a row that isn't there"] : [],
-            }));
+            throw new FailureException(
+                WithProgress(
+                    new Failure(FailureCode.Sql, $"{where}{failure.Message}")
+                    {
+                        // Foreign keys are checked after the last step, which may not be the one that violates them.
+                        Facts = isOfParent
+                            ?
+                            [
+                                $"one of lines {Words.Number(_batch[0].Line)} to {Words.Number(_batch[^1].Line)} refers to a row that isn't there",
+                            ]
+                            : [],
+                    }
+                )
+            );
         }
 
         Done += _batch.Count;
@@ -97,7 +115,10 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
     }
 
     private async Task<(SqlAnswer Answer, ulong Index)> WriteAsync(
-        GraftClient client, SqlRequest request, CancellationToken cancellation)
+        GraftClient client,
+        SqlRequest request,
+        CancellationToken cancellation
+    )
     {
         (SqlAnswer answer, ulong index) = await WriteAsync(client, SqlWire.Encode(request), default, cancellation);
         if (!LongRequests.ExceededStepBudget(answer))
@@ -111,7 +132,11 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
 
     // If a write times out, query its outcome, and resend it only if it never took effect.
     private async Task<(SqlAnswer Answer, ulong Index)> WriteAsync(
-        GraftClient client, ReadOnlyMemory<byte> command, TimeSpan timeout, CancellationToken cancellation)
+        GraftClient client,
+        ReadOnlyMemory<byte> command,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         while (true)
         {
@@ -157,9 +182,21 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
             : "nothing behind them is";
         return failure with
         {
-            Facts = [.. failure.Facts, Done == 0 ? $"no {noun} is in{(isUnknown ? $" for certain; {open}" : "")}" : Done == 1 ? $"the first {noun} is in; {open}" : $"the first {Words.Count(Done, noun)} are in; {open}"],
-            Outcome = isUnknown ? Outcome.Unknown : Done == 0 ? Outcome.NotApplied : Outcome.None,
-            Hints = Done == 0 || isUnknown ? failure.Hints : [string.Create(CultureInfo.InvariantCulture, $"{again} --skip {Done}")],
+            Facts =
+            [
+                .. failure.Facts,
+                Done == 0 ? $"no {noun} is in{(isUnknown ? $" for certain; {open}" : "")}"
+                : Done == 1 ? $"the first {noun} is in; {open}"
+                : $"the first {Words.Count(Done, noun)} are in; {open}",
+            ],
+            Outcome =
+                isUnknown ? Outcome.Unknown
+                : Done == 0 ? Outcome.NotApplied
+                : Outcome.None,
+            Hints =
+                Done == 0 || isUnknown
+                    ? failure.Hints
+                    : [string.Create(CultureInfo.InvariantCulture, $"{again} --skip {Done}")],
         };
     }
 }

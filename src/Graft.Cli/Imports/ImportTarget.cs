@@ -14,7 +14,9 @@ internal sealed class ImportTarget
     private ImportTarget(RowFile file, string table, IReadOnlyList<TableColumn> there, Dictionary<string, string> types)
     {
         (_file, Table, IsNew, _types) = (file, table, there.Count == 0, types);
-        Columns = IsNew ? [.. file.Columns.Select((column, at) => new TableColumn(column, TypeOf(column, file.Guesses[at])))] : Match(there);
+        Columns = IsNew
+            ? [.. file.Columns.Select((column, at) => new TableColumn(column, TypeOf(column, file.Guesses[at])))]
+            : Match(there);
     }
 
     internal string Table { get; }
@@ -26,9 +28,12 @@ internal sealed class ImportTarget
     /// </summary>
     internal IReadOnlyList<TableColumn> Columns { get; }
 
-    internal SqlStatement? Make => IsNew
-        ? new SqlStatement($"CREATE TABLE {Quoted(Table)}({string.Join(", ", Columns.Select(static column => $"{Quoted(column.Name)} {column.Type}".TrimEnd()))})")
-        : null;
+    internal SqlStatement? Make =>
+        IsNew
+            ? new SqlStatement(
+                $"CREATE TABLE {Quoted(Table)}({string.Join(", ", Columns.Select(static column => $"{Quoted(column.Name)} {column.Type}".TrimEnd()))})"
+            )
+            : null;
 
     /// <summary>The indexes of the file's columns that are stored.</summary>
     internal IReadOnlyList<int> Stored => [.. Enumerable.Range(0, Columns.Count).Where(at => !Columns[at].IsGenerated)];
@@ -48,11 +53,25 @@ internal sealed class ImportTarget
     /// <param name="there">The table's columns, or empty if the table is to be created.</param>
     /// <param name="types">The column types that the user specified for a new table.</param>
     /// <exception cref="FailureException">The file or the types don't match the table.</exception>
-    internal static ImportTarget Of(RowFile file, string table, IReadOnlyList<TableColumn> there, Dictionary<string, string> types)
+    internal static ImportTarget Of(
+        RowFile file,
+        string table,
+        IReadOnlyList<TableColumn> there,
+        Dictionary<string, string> types
+    )
     {
-        if (types.Keys.FirstOrDefault(column => there.Count > 0 || !file.Columns.Contains(column, StringComparer.OrdinalIgnoreCase)) is { } wrong)
+        if (
+            types.Keys.FirstOrDefault(column =>
+                there.Count > 0 || !file.Columns.Contains(column, StringComparer.OrdinalIgnoreCase)
+            ) is
+            { } wrong
+        )
         {
-            throw Failure.Usage(there.Count > 0 ? $"--type: {table} is there and has its types" : $"--type: the file has no column '{wrong}'; it has {string.Join(", ", file.Columns)}");
+            throw Failure.Usage(
+                there.Count > 0
+                    ? $"--type: {table} is there and has its types"
+                    : $"--type: the file has no column '{wrong}'; it has {string.Join(", ", file.Columns)}"
+            );
         }
 
         var target = new ImportTarget(file, table, there, types);
@@ -106,7 +125,8 @@ internal sealed class ImportTarget
             : null;
     }
 
-    private string TypeOf(string column, ColumnGuess guess) => _types.TryGetValue(column, out string? said) ? said : guess.Type;
+    private string TypeOf(string column, ColumnGuess guess) =>
+        _types.TryGetValue(column, out string? said) ? said : guess.Type;
 
     private IReadOnlyList<TableColumn> Match(IReadOnlyList<TableColumn> there)
     {
@@ -116,13 +136,17 @@ internal sealed class ImportTarget
             TableColumn[] stored = [.. there.Where(static column => !column.IsGenerated)];
             return _file.Columns.Count == there.Count ? there
                 : _file.Columns.Count == stored.Length ? stored
-                : throw Refused($"the file has {Words.Count(_file.Columns.Count, "column")} without names, and {Table} has {there.Count}", there);
+                : throw Refused(
+                    $"the file has {Words.Count(_file.Columns.Count, "column")} without names, and {Table} has {there.Count}",
+                    there
+                );
         }
 
         TableColumn[] named =
         [
-            .. _file.Columns.Select(column => there.FirstOrDefault(
-                each => each.Name.Equals(column, StringComparison.OrdinalIgnoreCase))),
+            .. _file.Columns.Select(column =>
+                there.FirstOrDefault(each => each.Name.Equals(column, StringComparison.OrdinalIgnoreCase))
+            ),
         ];
         int unknown = Array.FindIndex(named, static column => column.Name is null);
         return unknown >= 0 ? throw Refused($"{Table} has no column '{_file.Columns[unknown]}'", there)
@@ -141,20 +165,36 @@ internal sealed class ImportTarget
                 continue;
             }
 
-            if (Columns[at].IsNumeric && (Columns[at].IsReal ? _file.Guesses[at].RoundedAsReal : _file.Guesses[at].Rounded) is var (text, line))
+            if (
+                Columns[at].IsNumeric
+                && (Columns[at].IsReal ? _file.Guesses[at].RoundedAsReal : _file.Guesses[at].Rounded)
+                    is var (text, line)
+            )
             {
-                throw new FailureException(new Failure(FailureCode.Refused, $"line {Words.Number(line)}: {text} would be rounded in column {Columns[at].Name}, which is {Columns[at].Type}")
-                {
-                    Facts = ["a column of type TEXT keeps all digits"],
-                    Outcome = Outcome.NotApplied,
-                });
+                throw new FailureException(
+                    new Failure(
+                        FailureCode.Refused,
+                        $"line {Words.Number(line)}: {text} would be rounded in column {Columns[at].Name}, which is {Columns[at].Type}"
+                    )
+                    {
+                        Facts = ["a column of type TEXT keeps all digits"],
+                        Outcome = Outcome.NotApplied,
+                    }
+                );
             }
         }
     }
 
-    private static FailureException Refused(string message, IReadOnlyList<TableColumn> there) => new(new Failure(FailureCode.Refused, message)
-    {
-        Facts = [$"its columns: {string.Join(", ", there.Select(static column => column.Name))}", "if the first line of the file is a row: --no-header; to give the columns other names: --names"],
-        Outcome = Outcome.NotApplied,
-    });
+    private static FailureException Refused(string message, IReadOnlyList<TableColumn> there) =>
+        new(
+            new Failure(FailureCode.Refused, message)
+            {
+                Facts =
+                [
+                    $"its columns: {string.Join(", ", there.Select(static column => column.Name))}",
+                    "if the first line of the file is a row: --no-header; to give the columns other names: --names",
+                ],
+                Outcome = Outcome.NotApplied,
+            }
+        );
 }

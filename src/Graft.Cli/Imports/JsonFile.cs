@@ -10,7 +10,8 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
 {
     private bool _isArray;
 
-    internal override string ReadAs => $"{(_isArray ? "an array of objects" : "an object on each line")}, {Source.EncodingName}";
+    internal override string ReadAs =>
+        $"{(_isArray ? "an array of objects" : "an object on each line")}, {Source.EncodingName}";
 
     internal override IEnumerable<ImportRow> ReadRows() => _isArray ? ReadArray() : ReadLines();
 
@@ -96,7 +97,8 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
             if (!seen.Add(name))
             {
                 throw new FormatException(
-                    $"{place} has '{name}' twice; a table's columns differ by more than their case");
+                    $"{place} has '{name}' twice; a table's columns differ by more than their case"
+                );
             }
 
             int column = IndexOf(name);
@@ -153,7 +155,10 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
                 }
                 catch (InvalidOperationException half)
                 {
-                    throw new FormatException($"{place} has half of a character (a lone surrogate): {half.Message}", half);
+                    throw new FormatException(
+                        $"{place} has half of a character (a lone surrogate): {half.Message}",
+                        half
+                    );
                 }
 
             case JsonValueKind.Number when value.TryGetInt64(out long integer):

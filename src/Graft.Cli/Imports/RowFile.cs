@@ -48,7 +48,8 @@ internal abstract class RowFile(TextSource source)
             file.Survey();
             return file;
         }
-        catch (Exception wrong) when (wrong is FormatException or JsonException or IOException or DecoderFallbackException)
+        catch (Exception wrong)
+            when (wrong is FormatException or JsonException or IOException or DecoderFallbackException)
         {
             throw source.Unreadable(wrong);
         }
@@ -69,7 +70,8 @@ internal abstract class RowFile(TextSource source)
         if (_columns.Count == ColumnsMax)
         {
             throw new FormatException(
-                $"it has more than {Words.Number(ColumnsMax)} columns, which is the limit for a table");
+                $"it has more than {Words.Number(ColumnsMax)} columns, which is the limit for a table"
+            );
         }
 
         _positions.Add(name, _columns.Count);

@@ -15,7 +15,8 @@ internal static class SqlFile
     /// foreign keys.
     /// </summary>
     /// <exception cref="FormatException">The SQL contains a NUL byte, at which SQLite would stop reading.</exception>
-    internal static IEnumerable<ImportStep> ReadSteps(TextSource source) => ReadAll(source).Where(static step => !IsConnectionScoped(step.Statement.Sql));
+    internal static IEnumerable<ImportStep> ReadSteps(TextSource source) =>
+        ReadAll(source).Where(static step => !IsConnectionScoped(step.Statement.Sql));
 
     /// <summary>Returns all statements.</summary>
     /// <exception cref="FormatException">The SQL contains a NUL byte, at which SQLite would stop reading.</exception>
@@ -61,18 +62,22 @@ internal static class SqlFile
         line += statement.AsSpan().Count('\n');
         if (statement.Contains('\0', StringComparison.Ordinal))
         {
-            throw new FormatException($"line {Words.Number(begins)}: the statement that begins there has a zero byte in it, behind which SQLite reads nothing");
+            throw new FormatException(
+                $"line {Words.Number(begins)}: the statement that begins there has a zero byte in it, behind which SQLite reads nothing"
+            );
         }
 
-        return SqlScript.IsEmpty(statement) ? null
+        return SqlScript.IsEmpty(statement)
+            ? null
             : new ImportStep(begins, new SqlStatement(statement.Trim()), Encoding.UTF8.GetByteCount(statement) + 8);
     }
 
     /// <summary>Whether a statement begins or ends a transaction, or toggles foreign keys.</summary>
-    internal static bool IsConnectionScoped(string statement) => SqlScript.FirstWord(statement) switch
-    {
-        "BEGIN" or "COMMIT" or "END" => true,
-        "PRAGMA" => statement.Contains("foreign_keys", StringComparison.OrdinalIgnoreCase),
-        _ => false,
-    };
+    internal static bool IsConnectionScoped(string statement) =>
+        SqlScript.FirstWord(statement) switch
+        {
+            "BEGIN" or "COMMIT" or "END" => true,
+            "PRAGMA" => statement.Contains("foreign_keys", StringComparison.OrdinalIgnoreCase),
+            _ => false,
+        };
 }

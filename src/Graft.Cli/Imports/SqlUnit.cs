@@ -75,14 +75,25 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
 
     /// <returns>The log index of the write.</returns>
     /// <exception cref="FailureException">The write was rejected, or its outcome is unknown.</exception>
-    internal async Task<ulong> SendAsync(Invocation run, Connection connection, TextSource source, CancellationToken cancellation)
+    internal async Task<ulong> SendAsync(
+        Invocation run,
+        Connection connection,
+        TextSource source,
+        CancellationToken cancellation
+    )
     {
         if (Bytes > RequestBytesMax)
         {
             using var scratch = new ScratchDirectory();
             string path = scratch.PathOf("import.sql");
             using (StreamReader text = source.OpenSql())
-            await using (var copy = new StreamWriter(path, append: false, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false)))
+            await using (
+                var copy = new StreamWriter(
+                    path,
+                    append: false,
+                    new UTF8Encoding(encoderShouldEmitUTF8Identifier: false)
+                )
+            )
             {
                 char[] buffer = new char[1 << 16];
                 int count;
@@ -103,11 +114,18 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
         WriteResult written = await connection.CallAsync(
             CallKind.Write,
             async (client, cancel) => await client.SendAsync(request, run.LongTimeout, run.LongTimeout, cancel),
-            cancellation);
-        return SqlWire.DecodeAnswer(written.Answer).FirstFailure is not { } failure ? written.Index.Value
-            : throw new FailureException(new Failure(FailureCode.Sql, $"{(failure.Item >= 0 && failure.Item < Steps.Count ? $"line {Words.Number(Steps[failure.Item].Line)}: " : "")}{failure.Message}")
-            {
-                Outcome = Outcome.NotApplied,
-            });
+            cancellation
+        );
+        return SqlWire.DecodeAnswer(written.Answer).FirstFailure is not { } failure
+            ? written.Index.Value
+            : throw new FailureException(
+                new Failure(
+                    FailureCode.Sql,
+                    $"{(failure.Item >= 0 && failure.Item < Steps.Count ? $"line {Words.Number(Steps[failure.Item].Line)}: " : "")}{failure.Message}"
+                )
+                {
+                    Outcome = Outcome.NotApplied,
+                }
+            );
     }
 }

@@ -12,10 +12,17 @@ internal readonly record struct TableColumn(string Name, string Type)
     /// Whether the column's affinity makes SQLite convert numeric-looking text to numbers:
     /// https://sqlite.org/datatype3.html#determination_of_column_affinity.
     /// </summary>
-    internal bool IsNumeric => Has("INT") || !(Has("CHAR") || Has("CLOB") || Has("TEXT") || Has("BLOB") || Type.Length == 0);
+    internal bool IsNumeric =>
+        Has("INT") || !(Has("CHAR") || Has("CLOB") || Has("TEXT") || Has("BLOB") || Type.Length == 0);
 
     /// <summary>Whether the column has REAL affinity.</summary>
-    internal bool IsReal => !Has("INT") && !Has("CHAR") && !Has("CLOB") && !Has("TEXT") && !Has("BLOB") && (Has("REAL") || Has("FLOA") || Has("DOUB"));
+    internal bool IsReal =>
+        !Has("INT")
+        && !Has("CHAR")
+        && !Has("CLOB")
+        && !Has("TEXT")
+        && !Has("BLOB")
+        && (Has("REAL") || Has("FLOA") || Has("DOUB"));
 
     private bool Has(string word) => Type.Contains(word, StringComparison.OrdinalIgnoreCase);
 }

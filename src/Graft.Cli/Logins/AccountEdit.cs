@@ -11,12 +11,18 @@ internal static class AccountEdit
 {
     private const int AttemptsMax = 5;
 
-    internal static Option<bool> DryRun() => new("--dry-run") { Description = "Print what would change, and change nothing" };
+    internal static Option<bool> DryRun() =>
+        new("--dry-run") { Description = "Print what would change, and change nothing" };
 
-    internal static Task<AccountList> ListAsync(Connection connection, CancellationToken cancellation) => connection.CallAsync(
-        CallKind.Read,
-        async (client, cancel) => SqlWire.DecodeAccounts((await client.QueryAsync(SqlWire.EncodeAccountsQuery(), default, default, cancel)).Answer),
-        cancellation);
+    internal static Task<AccountList> ListAsync(Connection connection, CancellationToken cancellation) =>
+        connection.CallAsync(
+            CallKind.Read,
+            async (client, cancel) =>
+                SqlWire.DecodeAccounts(
+                    (await client.QueryAsync(SqlWire.EncodeAccountsQuery(), default, default, cancel)).Answer
+                ),
+            cancellation
+        );
 
     /// <summary>Applies a change, or only describes it in a dry run.</summary>
     /// <param name="connection">The command's client.</param>
@@ -27,7 +33,11 @@ internal static class AccountEdit
     /// <param name="cancellation">Cancels the operation.</param>
     /// <returns>A description of the change.</returns>
     internal static async Task<string> MakeAsync(
-        Connection connection, bool isDryRun, Func<AccountList, (AccountChange Change, string What)> make, CancellationToken cancellation)
+        Connection connection,
+        bool isDryRun,
+        Func<AccountList, (AccountChange Change, string What)> make,
+        CancellationToken cancellation
+    )
     {
         for (int attempt = 1; ; attempt++)
         {
@@ -40,8 +50,10 @@ internal static class AccountEdit
 
             SqlAnswer answer = await connection.CallAsync(
                 CallKind.Write,
-                async (client, cancel) => SqlWire.DecodeAnswer((await client.WriteAsync(SqlWire.Encode(change), default, cancel)).Answer),
-                cancellation);
+                async (client, cancel) =>
+                    SqlWire.DecodeAnswer((await client.WriteAsync(SqlWire.Encode(change), default, cancel)).Answer),
+                cancellation
+            );
             if (answer.Refusal is not { } refusal)
             {
                 return what;
@@ -56,13 +68,15 @@ internal static class AccountEdit
 
     internal static async Task<int> ReportAsync(Invocation run, bool isDryRun, string what)
     {
-        await run.Terminal.Out.WriteAsync(run.IsJson
-            ? JsonText.OfKind("AccountsChanged", json =>
-            {
-                json.WriteString("change", what);
-                json.WriteBoolean("dryRun", isDryRun);
-            })
-            : isDryRun ? $"would {what}\nnothing was changed\n" : $"done: {what}\n");
+        await run.Terminal.Out.WriteAsync(
+            run.IsJson ? JsonText.OfKind("AccountsChanged", json =>
+                {
+                    json.WriteString("change", what);
+                    json.WriteBoolean("dryRun", isDryRun);
+                })
+            : isDryRun ? $"would {what}\nnothing was changed\n"
+            : $"done: {what}\n"
+        );
         return 0;
     }
 

@@ -7,7 +7,10 @@ namespace Graft.Cli;
 /// <summary>The users in an rqlite auth file, with their permissions mapped to Graft's.</summary>
 /// <param name="Users">The users that can be created.</param>
 /// <param name="Omitted">The users that can't be created, with the reasons.</param>
-internal sealed record AuthFile(ImmutableArray<(string Name, string Password, AccountRights Rights)> Users, ImmutableArray<string> Omitted)
+internal sealed record AuthFile(
+    ImmutableArray<(string Name, string Password, AccountRights Rights)> Users,
+    ImmutableArray<string> Omitted
+)
 {
     // Among the rqlite permissions not listed, "status", "ready" and "ui" need no permission in Graft.
     private static readonly (string Theirs, string[] Ours)[] Permissions =
@@ -15,7 +18,6 @@ internal sealed record AuthFile(ImmutableArray<(string Name, string Password, Ac
         ("all", ["admin"]),
         ("query", ["read"]),
         ("backup", ["read"]),
-
         // In rqlite, "execute" has always allowed reads through RETURNING, and schema changes.
         ("execute", ["read", "write"]),
         ("load", ["read", "write"]),
@@ -37,24 +39,43 @@ internal sealed record AuthFile(ImmutableArray<(string Name, string Password, Ac
             foreach (JsonElement user in file.RootElement.EnumerateArray())
             {
                 string name = user.GetProperty("username").GetString() ?? "";
-                string password = user.TryGetProperty("password", out JsonElement secret) ? secret.GetString() ?? "" : "";
-                IEnumerable<string> theirs = user.TryGetProperty("perms", out JsonElement listed) ? listed.EnumerateArray().Select(static each => each.GetString() ?? "") : [];
+                string password = user.TryGetProperty("password", out JsonElement secret)
+                    ? secret.GetString() ?? ""
+                    : "";
+                IEnumerable<string> theirs = user.TryGetProperty("perms", out JsonElement listed)
+                    ? listed.EnumerateArray().Select(static each => each.GetString() ?? "")
+                    : [];
                 if (name is "*" || name.Length == 0 || password.Length == 0)
                 {
-                    omitted.Add(name is "*" ? "*: nobody has permissions without a login" : $"{name}: it has no password");
+                    omitted.Add(
+                        name is "*" ? "*: nobody has permissions without a login" : $"{name}: it has no password"
+                    );
                     continue;
                 }
 
-                users.Add((name, password, theirs.SelectMany(OursOf).Aggregate(AccountRights.None, static (so, permission) => so.Change(permission, isGranted: true)!)));
+                users.Add(
+                    (
+                        name,
+                        password,
+                        theirs
+                            .SelectMany(OursOf)
+                            .Aggregate(AccountRights.None, static (so, permission) =>
+                                so.Change(permission, isGranted: true)!
+                            )
+                    )
+                );
             }
         }
         catch (Exception wrong) when (wrong is JsonException or InvalidOperationException or KeyNotFoundException)
         {
-            throw new FailureException(new Failure(FailureCode.Usage, "this isn't an -auth file of rqlite") { Facts = [wrong.Message] });
+            throw new FailureException(
+                new Failure(FailureCode.Usage, "this isn't an -auth file of rqlite") { Facts = [wrong.Message] }
+            );
         }
 
         return new AuthFile(users.ToImmutable(), omitted.ToImmutable());
     }
 
-    private static string[] OursOf(string theirs) => Permissions.FirstOrDefault(pair => pair.Theirs == theirs).Ours ?? [];
+    private static string[] OursOf(string theirs) =>
+        Permissions.FirstOrDefault(pair => pair.Theirs == theirs).Ours ?? [];
 }

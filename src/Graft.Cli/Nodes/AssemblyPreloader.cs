@@ -16,7 +16,10 @@ internal static class AssemblyPreloader
     // published program has no other unreferenced assemblies.
     private static readonly string[] Unreferenced =
     [
-        "System.Diagnostics.StackTrace", "System.Runtime", "System", "System.ComponentModel",
+        "System.Diagnostics.StackTrace",
+        "System.Runtime",
+        "System",
+        "System.ComponentModel",
         "Microsoft.Extensions.Http",
     ];
 
@@ -27,7 +30,8 @@ internal static class AssemblyPreloader
     {
         var found = new HashSet<string>(StringComparer.Ordinal);
         var open = new Stack<AssemblyName>([
-            typeof(AssemblyPreloader).Assembly.GetName(), .. Unreferenced.Select(static name => new AssemblyName(name)),
+            typeof(AssemblyPreloader).Assembly.GetName(),
+            .. Unreferenced.Select(static name => new AssemblyName(name)),
         ]);
         while (open.TryPop(out AssemblyName? name))
         {

@@ -14,8 +14,13 @@ internal static class DataDirectory
         try
         {
             return File.Exists(path)
-                ? throw new FailureException(new Failure(FailureCode.Usage, $"--data: {path} is a file, and a directory is needed"))
-                : !Directory.Exists(path) || !Directory.EnumerateFileSystemEntries(path).Any(static entry => Path.GetFileName(entry) != "lost+found");
+                ? throw new FailureException(
+                    new Failure(FailureCode.Usage, $"--data: {path} is a file, and a directory is needed")
+                )
+                : !Directory.Exists(path)
+                    || !Directory
+                        .EnumerateFileSystemEntries(path)
+                        .Any(static entry => Path.GetFileName(entry) != "lost+found");
         }
         catch (UnauthorizedAccessException denied)
         {
@@ -23,42 +28,62 @@ internal static class DataDirectory
         }
         catch (IOException failed)
         {
-            throw new FailureException(new Failure(FailureCode.Error, $"{path} can't be read") { Facts = [failed.Message.TrimEnd('.')] });
+            throw new FailureException(
+                new Failure(FailureCode.Error, $"{path} can't be read") { Facts = [failed.Message.TrimEnd('.')] }
+            );
         }
     }
 
     /// <summary>
     /// Creates the failure for a directory owned by another user, often because the node previously ran as that user.
     /// </summary>
-    internal static FailureException Denied(string path, Exception because) => new(new Failure(FailureCode.Refused, $"the user {Environment.UserName} may not use the data directory {path}")
-    {
-        Facts = [because.Message.TrimEnd('.'), "a node has to run as the user who owns its data; nothing was changed"],
-        Outcome = Outcome.NotApplied,
-        Hints = [$"ls -ld {ShellWord.Of(path)}", $"chown -R {Environment.UserName} {ShellWord.Of(path)}"],
-    });
+    internal static FailureException Denied(string path, Exception because) =>
+        new(
+            new Failure(FailureCode.Refused, $"the user {Environment.UserName} may not use the data directory {path}")
+            {
+                Facts =
+                [
+                    because.Message.TrimEnd('.'),
+                    "a node has to run as the user who owns its data; nothing was changed",
+                ],
+                Outcome = Outcome.NotApplied,
+                Hints = [$"ls -ld {ShellWord.Of(path)}", $"chown -R {Environment.UserName} {ShellWord.Of(path)}"],
+            }
+        );
 
     /// <summary>Reads from a data directory, and reports errors with the storage layer's message.</summary>
     internal static T Read<T>(string directory, Func<FileDisk, T> read)
     {
         if (!Directory.Exists(Path.Join(directory, "log")))
         {
-            throw new FailureException(new Failure(FailureCode.Usage, $"'{directory}' is no node's data directory: there is no log in it")
-            {
-                Facts = ["graft start prints the directory of a node; the default is graft-data/HOST-PORT"],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Usage, $"'{directory}' is no node's data directory: there is no log in it")
+                {
+                    Facts = ["graft start prints the directory of a node; the default is graft-data/HOST-PORT"],
+                }
+            );
         }
 
         try
         {
             return read(new FileDisk(directory));
         }
-        catch (Exception unreadable) when (unreadable is LogDamagedException or StorageRefusedException or DiskException or IOException or UnauthorizedAccessException)
+        catch (Exception unreadable)
+            when (unreadable
+                    is LogDamagedException
+                        or StorageRefusedException
+                        or DiskException
+                        or IOException
+                        or UnauthorizedAccessException
+            )
         {
-            throw new FailureException(new Failure(FailureCode.Findings, "the log can't be read to its end")
-            {
-                Facts = [unreadable.Message.TrimEnd('.')],
-                Hints = [$"graft log verify {directory}"],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Findings, "the log can't be read to its end")
+                {
+                    Facts = [unreadable.Message.TrimEnd('.')],
+                    Hints = [$"graft log verify {directory}"],
+                }
+            );
         }
     }
 }

@@ -24,12 +24,12 @@ internal static class FileSizeSignal
     {
         int times = 0;
         return OperatingSystem.IsWindows() ? null : PosixSignalRegistration.Create((PosixSignal)Number, signal =>
-        {
-            signal.Cancel = true;
-            if (Interlocked.Increment(ref times) == 1)
             {
-                log.Log(LogLevel.Error, default, Reason, exception: null, static (text, _) => text);
-            }
-        });
+                signal.Cancel = true;
+                if (Interlocked.Increment(ref times) == 1)
+                {
+                    log.Log(LogLevel.Error, default, Reason, exception: null, static (text, _) => text);
+                }
+            });
     }
 }

@@ -10,7 +10,9 @@ internal sealed class JoinReport(Invocation run, string called) : IProgress<Catc
         if (_phase != value.Phase)
         {
             _phase = value.Phase;
-            run.Inform($"        {value.ToString().Replace(value.Member.Id.ToString(), called, StringComparison.Ordinal)}");
+            run.Inform(
+                $"        {value.ToString().Replace(value.Member.Id.ToString(), called, StringComparison.Ordinal)}"
+            );
         }
     }
 }

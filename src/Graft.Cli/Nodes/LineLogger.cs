@@ -11,9 +11,16 @@ internal sealed class LineLogger(TextWriter writer, TimeProvider time, LogLevel 
 
     // The web server's messages below warning level are only useful to its own developers.
     public bool IsEnabled(LogLevel logLevel) =>
-        logLevel >= least && (logLevel >= LogLevel.Warning || !category.StartsWith("Microsoft.", StringComparison.Ordinal));
+        logLevel >= least
+        && (logLevel >= LogLevel.Warning || !category.StartsWith("Microsoft.", StringComparison.Ordinal));
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    )
     {
         if (IsEnabled(logLevel))
         {
@@ -32,12 +39,20 @@ internal sealed class LineLogger(TextWriter writer, TimeProvider time, LogLevel 
             LogLevel.Error => "error",
             _ => "fatal",
         };
-        string because = exception is null || message.Contains(exception.Message, StringComparison.Ordinal) ? "" : $" {exception.GetType().Name}: {exception.Message}";
-        return string.Create(CultureInfo.InvariantCulture, $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss.fff'Z'} {word} {Clean($"{message}{because}")}");
+        string because =
+            exception is null || message.Contains(exception.Message, StringComparison.Ordinal)
+                ? ""
+                : $" {exception.GetType().Name}: {exception.Message}";
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss.fff'Z'} {word} {Clean($"{message}{because}")}"
+        );
     }
 
     // Parts of the message may be untrusted. Indent continuation lines so that they can't pass for log lines, and
     // remove terminal control characters.
     private static string Clean(string message) =>
-        message.Any(char.IsControl) ? string.Join("\n    ", message.ReplaceLineEndings("\n").Split('\n').Select(TextTable.Clean)) : message;
+        message.Any(char.IsControl)
+            ? string.Join("\n    ", message.ReplaceLineEndings("\n").Split('\n').Select(TextTable.Clean))
+            : message;
 }

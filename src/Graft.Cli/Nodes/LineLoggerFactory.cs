@@ -12,9 +12,8 @@ internal sealed class LineLoggerFactory(TextWriter writer, TimeProvider time, Lo
 
     public ILogger CreateLogger(string categoryName) => new LineLogger(_writer, time, least, categoryName);
 
-    public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("The lines have one place to go.");
+    public void AddProvider(ILoggerProvider provider) =>
+        throw new NotSupportedException("The lines have one place to go.");
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 }

@@ -16,14 +16,20 @@ internal static class ListenAddress
     /// Waits until this machine has the address, and prints the reason for waiting whenever it changes.
     /// </summary>
     /// <exception cref="FailureException">The wait was interrupted.</exception>
-    internal static Task WaitAsync(Invocation run, NodeAddress listen, CancellationToken cancellation) => WaitAsync(run, listen, SocketNetwork.ResolveAsync, cancellation);
+    internal static Task WaitAsync(Invocation run, NodeAddress listen, CancellationToken cancellation) =>
+        WaitAsync(run, listen, SocketNetwork.ResolveAsync, cancellation);
 
     /// <param name="run">The current invocation.</param>
     /// <param name="listen">The address.</param>
     /// <param name="resolve">Resolves the host name.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <inheritdoc cref="WaitAsync(Invocation, NodeAddress, CancellationToken)"/>
-    internal static async Task WaitAsync(Invocation run, NodeAddress listen, Func<string, CancellationToken, ValueTask<IPAddress>> resolve, CancellationToken cancellation)
+    internal static async Task WaitAsync(
+        Invocation run,
+        NodeAddress listen,
+        Func<string, CancellationToken, ValueTask<IPAddress>> resolve,
+        CancellationToken cancellation
+    )
     {
         string? said = null;
         try
@@ -46,7 +52,11 @@ internal static class ListenAddress
     }
 
     // Binding any port shows whether the address exists. The server reports other problems with it.
-    private static async Task<string?> ProbeAsync(NodeAddress listen, Func<string, CancellationToken, ValueTask<IPAddress>> resolve, CancellationToken cancellation)
+    private static async Task<string?> ProbeAsync(
+        NodeAddress listen,
+        Func<string, CancellationToken, ValueTask<IPAddress>> resolve,
+        CancellationToken cancellation
+    )
     {
         IPAddress? ip = null;
         try
@@ -60,7 +70,13 @@ internal static class ListenAddress
         {
             return $"this machine doesn't have the address {ip} yet";
         }
-        catch (SocketException unknown) when (unknown.SocketErrorCode is SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData or SocketError.NoRecovery)
+        catch (SocketException unknown)
+            when (unknown.SocketErrorCode
+                    is SocketError.HostNotFound
+                        or SocketError.TryAgain
+                        or SocketError.NoData
+                        or SocketError.NoRecovery
+            )
         {
             return $"the name {listen.Host} doesn't resolve yet ({unknown.Message.TrimEnd('.')})";
         }

@@ -97,7 +97,9 @@ internal sealed class NodeHost : IAsyncDisposable
 
         if (first == node.Failed)
         {
-            return await node.Failed is { } failure ? new NodeEnd(NodeEndKind.Failed, failure.Message) : new NodeEnd(NodeEndKind.Removed, "");
+            return await node.Failed is { } failure
+                ? new NodeEnd(NodeEndKind.Failed, failure.Message)
+                : new NodeEnd(NodeEndKind.Removed, "");
         }
 
         if (first == node.Removed)

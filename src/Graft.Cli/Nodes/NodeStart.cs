@@ -24,14 +24,15 @@ internal sealed record NodeStart(ServerOptions Server, ProgramMachine? Program)
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromDays(3650);
 
     /// <summary>Creates the server options that <c>graft start</c> uses for every node, regardless of flags.</summary>
-    internal static ServerOptions NewServer(string data, NodeAddress listen) => new()
-    {
-        DataDirectory = data,
-        Listen = listen,
-        WaitsForCluster = true,
-        CollectsGarbage = true,
-        ConfigureNode = static node => node.JoinTimeout = JoinTimeout,
-    };
+    internal static ServerOptions NewServer(string data, NodeAddress listen) =>
+        new()
+        {
+            DataDirectory = data,
+            Listen = listen,
+            WaitsForCluster = true,
+            CollectsGarbage = true,
+            ConfigureNode = static node => node.JoinTimeout = JoinTimeout,
+        };
 
     /// <summary>Decides whether a node without data bootstraps a cluster, and which nodes it contacts first.</summary>
     /// <remarks>
@@ -45,16 +46,28 @@ internal sealed record NodeStart(ServerOptions Server, ProgramMachine? Program)
     /// <param name="mayFound">
     /// True for <c>--bootstrap</c>, false for <c>--no-bootstrap</c>, or null for neither.
     /// </param>
-    internal static (bool Found, ImmutableArray<NodeAddress> Join) Decide(NodeAddress listen, NodeAddress? advertised, ImmutableArray<NodeAddress> seeds, bool? mayFound)
+    internal static (bool Found, ImmutableArray<NodeAddress> Join) Decide(
+        NodeAddress listen,
+        NodeAddress? advertised,
+        ImmutableArray<NodeAddress> seeds,
+        bool? mayFound
+    )
     {
         ImmutableArray<NodeAddress> others = seeds.RemoveAll(each => each == listen || each == advertised);
-        return mayFound is null ? (seeds[0] == listen, others)
-
+        return mayFound is null
+            ? (seeds[0] == listen, others)
             // A peer list that excludes this node refers to another cluster that the user also works with.
             : (mayFound.Value, mayFound.Value && others.Length == seeds.Length ? [] : others);
     }
 
     /// <summary>Returns the default data directory: a per-address directory under the working directory.</summary>
     internal static string DefaultData(NodeAddress listen) =>
-        Path.Join("graft-data", listen.ToString().Replace(':', '-').Replace("[", "", StringComparison.Ordinal).Replace("]", "", StringComparison.Ordinal));
+        Path.Join(
+            "graft-data",
+            listen
+                .ToString()
+                .Replace(':', '-')
+                .Replace("[", "", StringComparison.Ordinal)
+                .Replace("]", "", StringComparison.Ordinal)
+        );
 }

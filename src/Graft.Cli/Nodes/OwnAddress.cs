@@ -13,20 +13,29 @@ internal static class OwnAddress
     /// <exception cref="FailureException">None of the addresses belongs to this machine, or several do.</exception>
     internal static NodeAddress Find(IReadOnlyList<NodeAddress> listed)
     {
-        var own = NetworkInterface.GetAllNetworkInterfaces()
+        var own = NetworkInterface
+            .GetAllNetworkInterfaces()
             .SelectMany(static card => card.GetIPProperties().UnicastAddresses)
             .Select(static address => address.Address)
             .ToHashSet();
         NodeAddress[] found = [.. listed.Where(each => Resolve(each.Host).Any(own.Contains))];
-        return found is [var one] ? one : throw new FailureException(new Failure(
-            FailureCode.Usage,
-            found.Length == 0
-                ? "this machine has none of the addresses behind -c"
-                : $"this machine has {found.Length} of the addresses behind -c, and runs one node by this command")
-        {
-            Facts = ["the address of this machine can stand in front of the program's name"],
-            Hints = [$"graft run {(found.Length == 0 ? "HOST:PORT" : found[0])} -c {string.Join(',', listed)} ..."],
-        });
+        return found is [var one]
+            ? one
+            : throw new FailureException(
+                new Failure(
+                    FailureCode.Usage,
+                    found.Length == 0
+                        ? "this machine has none of the addresses behind -c"
+                        : $"this machine has {found.Length} of the addresses behind -c, and runs one node by this command"
+                )
+                {
+                    Facts = ["the address of this machine can stand in front of the program's name"],
+                    Hints =
+                    [
+                        $"graft run {(found.Length == 0 ? "HOST:PORT" : found[0])} -c {string.Join(',', listed)} ...",
+                    ],
+                }
+            );
     }
 
     private static IPAddress[] Resolve(string host)

@@ -19,7 +19,13 @@ internal sealed record ProgramMachine(string Path, bool Staying)
     /// <summary>Creates the state machine.</summary>
     internal IStateMachine Create()
     {
-        var options = new ExternalOptions { Envelope = new ExternalEnvelope(static sent => Open(sent, SqlWire.TextOfCommand), static sent => Open(sent, SqlWire.TextOfQuery)) };
+        var options = new ExternalOptions
+        {
+            Envelope = new ExternalEnvelope(
+                static sent => Open(sent, SqlWire.TextOfCommand),
+                static sent => Open(sent, SqlWire.TextOfQuery)
+            ),
+        };
         return Staying ? ExternalStateMachine.LongLived(Path, options) : ExternalStateMachine.Once(Path, options);
     }
 
@@ -27,16 +33,27 @@ internal sealed record ProgramMachine(string Path, bool Staying)
     /// <exception cref="FailureException">The program is missing or not executable.</exception>
     internal static ProgramMachine Find(string path, bool staying, string source)
     {
-        string? found = path.Contains(System.IO.Path.DirectorySeparatorChar, StringComparison.Ordinal) || File.Exists(path)
-            ? System.IO.Path.GetFullPath(path)
-            : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(System.IO.Path.PathSeparator).Select(directory => System.IO.Path.Join(directory, path)).FirstOrDefault(File.Exists);
+        string? found =
+            path.Contains(System.IO.Path.DirectorySeparatorChar, StringComparison.Ordinal) || File.Exists(path)
+                ? System.IO.Path.GetFullPath(path)
+                : (Environment.GetEnvironmentVariable("PATH") ?? "")
+                    .Split(System.IO.Path.PathSeparator)
+                    .Select(directory => System.IO.Path.Join(directory, path))
+                    .FirstOrDefault(File.Exists);
         if (found is null || !File.Exists(found))
         {
             throw Failure.Usage(
-                $"{source}: there is no program '{path}'; expected its path, or its name if it is in PATH");
+                $"{source}: there is no program '{path}'; expected its path, or its name if it is in PATH"
+            );
         }
 
-        if (!OperatingSystem.IsWindows() && (File.GetUnixFileMode(found) & (UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute)) == 0)
+        if (
+            !OperatingSystem.IsWindows()
+            && (
+                File.GetUnixFileMode(found)
+                & (UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute)
+            ) == 0
+        )
         {
             throw Failure.Usage($"{source}: '{path}' can't be executed", $"chmod +x {path}");
         }
@@ -51,20 +68,29 @@ internal sealed record ProgramMachine(string Path, bool Staying)
         if (program is null && File.Exists(note))
         {
             string name = File.ReadAllText(note).Trim();
-            throw new FailureException(new Failure(FailureCode.Refused, "this node's state machine is a program, and none was named") { Facts = [$"it was {name}"], Hints = [$"graft start --fsm {name}"] });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, "this node's state machine is a program, and none was named")
+                {
+                    Facts = [$"it was {name}"],
+                    Hints = [$"graft start --fsm {name}"],
+                }
+            );
         }
 
         if (program is not null && !File.Exists(note) && Directory.Exists(System.IO.Path.Join(data, "sqlite")))
         {
-            throw new FailureException(new Failure(FailureCode.Refused, $"{data} holds a node whose state machine is SQLite")
-            {
-                Facts = ["a program can't go on from there; --data names another directory for it"],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"{data} holds a node whose state machine is SQLite")
+                {
+                    Facts = ["a program can't go on from there; --data names another directory for it"],
+                }
+            );
         }
     }
 
     /// <summary>Writes the marker file that tells later starts which state machine the log is for.</summary>
-    internal Task WriteMarkerAsync(string data) => NewFile.ReplaceAsync(System.IO.Path.Join(data, MarkerFile), $"{Path}\n");
+    internal Task WriteMarkerAsync(string data) =>
+        NewFile.ReplaceAsync(System.IO.Path.Join(data, MarkerFile), $"{Path}\n");
 
     // Use separate statements: in a conditional expression, null would be converted to an empty buffer.
     private static ReadOnlyMemory<byte>? Open(ReadOnlyMemory<byte> sent, Func<ReadOnlyMemory<byte>, string?> read)

@@ -15,11 +15,23 @@ internal static class RqliteDirectory
     {
         if (File.Exists(Path.Join(path, Log)))
         {
-            throw new FailureException(new Failure(FailureCode.Refused, $"{path} holds a node of rqlite")
-            {
-                Facts = [$"{Log} in it is rqlite's log, which graft can't read", "take a backup from rqlite, start graft in another directory, and restore the backup"],
-                Hints = ["curl -f http://HOST:4001/db/backup -o rqlite.db", $"graft start {listen} --data OTHER-DIR", "graft restore rqlite.db", "graft help from-rqlite"],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"{path} holds a node of rqlite")
+                {
+                    Facts =
+                    [
+                        $"{Log} in it is rqlite's log, which graft can't read",
+                        "take a backup from rqlite, start graft in another directory, and restore the backup",
+                    ],
+                    Hints =
+                    [
+                        "curl -f http://HOST:4001/db/backup -o rqlite.db",
+                        $"graft start {listen} --data OTHER-DIR",
+                        "graft restore rqlite.db",
+                        "graft help from-rqlite",
+                    ],
+                }
+            );
         }
     }
 }

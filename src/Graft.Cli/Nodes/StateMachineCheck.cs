@@ -24,7 +24,12 @@ internal static class StateMachineCheck
     /// <param name="member">The member to query.</param>
     /// <param name="cancellation">Cancels the check.</param>
     /// <exception cref="FailureException">The state machines differ, or the command was interrupted.</exception>
-    internal static async Task EnsureSameKindAsync(Invocation run, NodeStart start, NodeAddress member, CancellationToken cancellation)
+    internal static async Task EnsureSameKindAsync(
+        Invocation run,
+        NodeStart start,
+        NodeAddress member,
+        CancellationToken cancellation
+    )
     {
         bool isProgram;
         try
@@ -44,10 +49,22 @@ internal static class StateMachineCheck
 
         if (isProgram != start.Program is not null)
         {
-            throw new FailureException(new Failure(FailureCode.Refused, isProgram ? "that cluster's state machine is a program, and none was named" : "that cluster's state machine is SQLite, and a program was named")
-            {
-                Hints = [isProgram ? $"graft start {start.Server.Listen} -c {member} --fsm PROGRAM" : $"graft start {start.Server.Listen} -c {member}"],
-            });
+            throw new FailureException(
+                new Failure(
+                    FailureCode.Refused,
+                    isProgram
+                        ? "that cluster's state machine is a program, and none was named"
+                        : "that cluster's state machine is SQLite, and a program was named"
+                )
+                {
+                    Hints =
+                    [
+                        isProgram
+                            ? $"graft start {start.Server.Listen} -c {member} --fsm PROGRAM"
+                            : $"graft start {start.Server.Listen} -c {member}",
+                    ],
+                }
+            );
         }
     }
 
@@ -60,17 +77,30 @@ internal static class StateMachineCheck
         {
             try
             {
-                QueryResult asked = await connection.Client.QueryAsync(SqlWire.Encode(new SqlQuery([])), ReadConsistency.Local, patience, cancellation);
+                QueryResult asked = await connection.Client.QueryAsync(
+                    SqlWire.Encode(new SqlQuery([])),
+                    ReadConsistency.Local,
+                    patience,
+                    cancellation
+                );
                 return MachineAnswer.OfProgram(asked.Answer) is not null;
             }
-            catch (GraftException refused) when (refused is RejectedException { Reason: RejectReason.Unauthorized or RejectReason.OtherCluster }
-                or ReadFailedException { Reason: RejectReason.Unauthorized or RejectReason.OtherCluster })
+            catch (GraftException refused)
+                when (refused
+                        is RejectedException { Reason: RejectReason.Unauthorized or RejectReason.OtherCluster }
+                            or ReadFailedException { Reason: RejectReason.Unauthorized or RejectReason.OtherCluster }
+                )
             {
                 return null;
             }
             catch (QueryFailedException other)
             {
-                throw new FailureException(new Failure(FailureCode.Refused, "that cluster's state machine is neither SQLite nor a program") { Facts = [other.Message] });
+                throw new FailureException(
+                    new Failure(FailureCode.Refused, "that cluster's state machine is neither SQLite nor a program")
+                    {
+                        Facts = [other.Message],
+                    }
+                );
             }
             catch (GraftException unanswered)
             {

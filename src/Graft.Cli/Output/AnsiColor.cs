@@ -10,10 +10,23 @@ internal static class AnsiColor
     private const string Plain = "\e[0m";
 
     // Line prefixes to highlight.
-    private static readonly (string Word, string Look)[] Leads = [("error:", Red + Bold), ("  ok    ", Green), ("  warn  ", Yellow), ("  FAIL  ", Red + Bold)];
+    private static readonly (string Word, string Look)[] Leads =
+    [
+        ("error:", Red + Bold),
+        ("  ok    ", Green),
+        ("  warn  ", Yellow),
+        ("  FAIL  ", Red + Bold),
+    ];
 
     // Cluster states, which follow the cluster ID on the first line.
-    private static readonly (string Word, string Look)[] States = [("HEALTHY", Green), ("DEGRADED", Yellow), ("NO QUORUM", Red + Bold), ("HALTED", Red + Bold), ("NO LEADER", Red + Bold)];
+    private static readonly (string Word, string Look)[] States =
+    [
+        ("HEALTHY", Green),
+        ("DEGRADED", Yellow),
+        ("NO QUORUM", Red + Bold),
+        ("HALTED", Red + Bold),
+        ("NO LEADER", Red + Bold),
+    ];
 
     /// <summary>
     /// Colors text that graft generated, such as a status, diagnosis or error. Must not be used on user data.

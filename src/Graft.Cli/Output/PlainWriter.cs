@@ -24,7 +24,8 @@ internal sealed class PlainWriter : TextWriter
 
     public override void Write(char value) => _terminal.Write(PlainText.Of(value.ToString()));
 
-    public override void Write(char[] buffer, int index, int count) => _terminal.Write(PlainText.Of(new string(buffer, index, count)));
+    public override void Write(char[] buffer, int index, int count) =>
+        _terminal.Write(PlainText.Of(new string(buffer, index, count)));
 
     public override void Write(ReadOnlySpan<char> buffer) => _terminal.Write(PlainText.Of(new string(buffer)));
 

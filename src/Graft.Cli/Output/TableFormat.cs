@@ -8,7 +8,12 @@ namespace Graft.Cli;
 /// <param name="HasHeader">Whether to print the column names first.</param>
 /// <param name="Columns">The requested columns, in order, or empty for as many as fit.</param>
 /// <param name="Screen">Returns the terminal size, or null if the output is not a terminal and need not fit.</param>
-internal sealed record TableFormat(OutputFormat Format, bool HasHeader, ImmutableArray<string> Columns, Func<(int Width, int Height)?> Screen)
+internal sealed record TableFormat(
+    OutputFormat Format,
+    bool HasHeader,
+    ImmutableArray<string> Columns,
+    Func<(int Width, int Height)?> Screen
+)
 {
     internal static readonly TableFormat Plain = new(OutputFormat.Table, HasHeader: true, [], static () => null);
 
@@ -26,38 +31,68 @@ internal sealed record TableFormat(OutputFormat Format, bool HasHeader, Immutabl
     {
         IReadOnlyList<string>[] all = [.. rows];
         string[] names = [.. header.Select(static name => name.TrimStart('>', '?', '+'))];
-        List<int> shown = [.. Columns.Length > 0
-            ? Columns.Select(column => Find(column, names))
-            : Enumerable.Range(0, names.Length).Where(at => Format == OutputFormat.Wide || !header[at].StartsWith('+'))];
+        List<int> shown =
+        [
+            .. Columns.Length > 0
+                ? Columns.Select(column => Find(column, names))
+                : Enumerable
+                    .Range(0, names.Length)
+                    .Where(at => Format == OutputFormat.Wide || !header[at].StartsWith('+')),
+        ];
         if (IsCsv)
         {
             return CsvText.Of(
                 shown.Select(at => names[at].Replace(' ', '_')),
-                all.Select(row => (IReadOnlyList<string>)[.. shown.Select(at => header[at].Contains('>', StringComparison.Ordinal) ? row[at].Replace(",", "", StringComparison.Ordinal) : row[at])]),
+                all.Select(row =>
+                    (IReadOnlyList<string>)
+                        [
+                            .. shown.Select(at =>
+                                header[at].Contains('>', StringComparison.Ordinal)
+                                    ? row[at].Replace(",", "", StringComparison.Ordinal)
+                                    : row[at]
+                            ),
+                        ]
+                ),
                 HasHeader,
-                IsForSheet);
+                IsForSheet
+            );
         }
 
         int whole = shown.Count;
         string table = Table();
-        while (Columns.Length == 0 && Format != OutputFormat.Wide && Screen() is { } screen && WidestOf(table) > screen.Width && shown.FindLastIndex(at => header[at].StartsWith('?')) is var last and >= 0)
+        while (
+            Columns.Length == 0
+            && Format != OutputFormat.Wide
+            && Screen() is { } screen
+            && WidestOf(table) > screen.Width
+            && shown.FindLastIndex(at => header[at].StartsWith('?')) is var last and >= 0
+        )
         {
             shown.RemoveAt(last);
             table = Table();
         }
 
-        return shown.Count == whole ? table : $"{table}({Words.Count(whole - shown.Count, "column")} hidden, use -o wide)\n";
+        return shown.Count == whole
+            ? table
+            : $"{table}({Words.Count(whole - shown.Count, "column")} hidden, use -o wide)\n";
 
-        string Table() => TextTable.Of(
-            [.. shown.Select(at => names[at])],
-            [.. shown.Select(at => header[at].Contains('>', StringComparison.Ordinal))],
-            all.Select(row => (IReadOnlyList<string>)[.. shown.Select(at => row[at])]),
-            HasHeader);
+        string Table() =>
+            TextTable.Of(
+                [.. shown.Select(at => names[at])],
+                [.. shown.Select(at => header[at].Contains('>', StringComparison.Ordinal))],
+                all.Select(row => (IReadOnlyList<string>)[.. shown.Select(at => row[at])]),
+                HasHeader
+            );
     }
 
     /// <summary>Projects all result sets onto the requested columns.</summary>
     internal SqlAnswer Pick(SqlAnswer answer) =>
-        Columns.Length == 0 ? answer : answer with { Results = [.. answer.Results.Select(result => result is SqlRows rows ? Pick(rows) : result)] };
+        Columns.Length == 0
+            ? answer
+            : answer with
+            {
+                Results = [.. answer.Results.Select(result => result is SqlRows rows ? Pick(rows) : result)],
+            };
 
     /// <summary>Projects one statement's rows onto the requested columns.</summary>
     internal SqlRows Pick(SqlRows rows)
@@ -75,17 +110,27 @@ internal sealed record TableFormat(OutputFormat Format, bool HasHeader, Immutabl
             values[at] = rows[at / shown.Length][shown[at % shown.Length]];
         }
 
-        return new SqlRows(rows.Item, [.. shown.Select(at => rows.Columns[at])], values, rows.RowsAffected, rows.LastRowId);
+        return new SqlRows(
+            rows.Item,
+            [.. shown.Select(at => rows.Columns[at])],
+            values,
+            rows.RowsAffected,
+            rows.LastRowId
+        );
     }
 
     // Ignores case, and treats spaces, hyphens and underscores as equivalent.
     private static int Find(string typed, string[] names)
     {
         int found = Array.FindIndex(names, name => Normalize(name) == Normalize(typed));
-        return found >= 0 ? found : throw new FailureException(new Failure(FailureCode.Usage, $"--columns: there is no column '{typed}'")
-        {
-            Facts = [$"columns: {string.Join(", ", names.Select(static name => name.Replace(' ', '-')))}"],
-        });
+        return found >= 0
+            ? found
+            : throw new FailureException(
+                new Failure(FailureCode.Usage, $"--columns: there is no column '{typed}'")
+                {
+                    Facts = [$"columns: {string.Join(", ", names.Select(static name => name.Replace(' ', '-')))}"],
+                }
+            );
     }
 
     private static string Normalize(string name) => name.Trim().Replace(' ', '-').Replace('_', '-').ToUpperInvariant();

@@ -99,13 +99,20 @@ internal sealed record Terminal
     }
 
     // Follows the conventions of https://no-color.org and https://bixense.com/clicolors.
-    private bool ShowsColours(bool isTerminal) => HasColours
-        ?? (string.IsNullOrEmpty(Variable("NO_COLOR")) && (Variable("CLICOLOR_FORCE") is not (null or "" or "0") || (isTerminal && Variable("TERM") != "dumb")));
+    private bool ShowsColours(bool isTerminal) =>
+        HasColours
+        ?? (
+            string.IsNullOrEmpty(Variable("NO_COLOR"))
+            && (Variable("CLICOLOR_FORCE") is not (null or "" or "0") || (isTerminal && Variable("TERM") != "dumb"))
+        );
 
     // The console's stream ignores a closed pipe, so a streaming command would run forever. Use a FileStream for pipes
     // only: a redirected file's offset is shared with the next writer, and a FileStream wouldn't advance it.
     private static Stream OpenOutput() =>
-        !OperatingSystem.IsWindows() && Console.IsOutputRedirected && new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0) is { CanSeek: false } pipe
+        !OperatingSystem.IsWindows()
+        && Console.IsOutputRedirected
+        && new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0)
+            is { CanSeek: false } pipe
             ? pipe
             : Console.OpenStandardOutput();
 

@@ -10,11 +10,15 @@ internal static class EntryNumber
     /// <param name="text">The value, or null if none was given.</param>
     /// <param name="source">Where the value was specified, for error messages.</param>
     /// <exception cref="FailureException">The value is not a valid index.</exception>
-    internal static LogIndex? Read(string? text, string source) => text is null ? null
+    internal static LogIndex? Read(string? text, string source) =>
+        text is null ? null
         : ulong.TryParse(
             text.Replace(",", "", StringComparison.Ordinal),
             NumberStyles.None,
             CultureInfo.InvariantCulture,
-            out ulong index) && index > 0 ? new LogIndex(index)
+            out ulong index
+        )
+        && index > 0
+            ? new LogIndex(index)
         : throw Failure.Usage($"{source}: expected the index of an entry, found '{text}'");
 }

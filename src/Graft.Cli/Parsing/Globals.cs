@@ -9,43 +9,89 @@ internal sealed class Globals
     // nothing.
     internal Globals()
     {
-        Cluster.CompletionSources.Add(static context => context.ParseResult.CommandResult.Command.GetCompletions(context));
+        Cluster.CompletionSources.Add(static context =>
+            context.ParseResult.CommandResult.Command.GetCompletions(context)
+        );
         Colour.Recursive = true;
     }
 
-    internal Option<string[]> Cluster { get; } = new("--cluster", "-c")
-    {
-        Description = $"Any node of the cluster; several with commas (default {SeedList.Default}, or GRAFT_CLUSTER)",
-        HelpName = "host:port",
-        Recursive = true,
-    };
+    internal Option<string[]> Cluster { get; } =
+        new("--cluster", "-c")
+        {
+            Description =
+                $"Any node of the cluster; several with commas (default {SeedList.Default}, or GRAFT_CLUSTER)",
+            HelpName = "host:port",
+            Recursive = true,
+        };
 
-    internal Option<string?> Output { get; } = Choice("--output", "-o", "How to print results; wide has all columns, sheet is CSV for spreadsheets (or GRAFT_OUTPUT)", "table", "wide", "json", "jsonl", "csv", "sheet");
+    internal Option<string?> Output { get; } =
+        Choice(
+            "--output",
+            "-o",
+            "How to print results; wide has all columns, sheet is CSV for spreadsheets (or GRAFT_OUTPUT)",
+            "table",
+            "wide",
+            "json",
+            "jsonl",
+            "csv",
+            "sheet"
+        );
 
-    internal Option<bool> Json { get; } = new("--json") { Description = "The same as -o json. Errors are one line of JSON too", Recursive = true };
+    internal Option<bool> Json { get; } =
+        new("--json") { Description = "The same as -o json. Errors are one line of JSON too", Recursive = true };
 
     internal Option<bool> Csv { get; } = new("--csv") { Description = "The same as -o csv", Recursive = true };
 
-    internal Option<string?> Columns { get; } = new("--columns") { Description = "Print only these columns, in this order", HelpName = "name,...", Recursive = true };
+    internal Option<string?> Columns { get; } =
+        new("--columns")
+        {
+            Description = "Print only these columns, in this order",
+            HelpName = "name,...",
+            Recursive = true,
+        };
 
-    internal Option<bool> NoHeader { get; } = new("--no-header") { Description = "Don't print the names of the columns", Recursive = true };
+    internal Option<bool> NoHeader { get; } =
+        new("--no-header") { Description = "Don't print the names of the columns", Recursive = true };
 
-    internal Option<bool> Quiet { get; } = new("--quiet", "-q") { Description = "Print results only, no advice", Recursive = true };
+    internal Option<bool> Quiet { get; } =
+        new("--quiet", "-q") { Description = "Print results only, no advice", Recursive = true };
 
-    internal Option<string?> Timeout { get; } = new("--timeout")
-    {
-        Description = "How long the whole command may take: 500ms, 5s, 1m (default 5s, or GRAFT_TIMEOUT)",
-        HelpName = "time",
-        Recursive = true,
-    };
+    internal Option<string?> Timeout { get; } =
+        new("--timeout")
+        {
+            Description = "How long the whole command may take: 500ms, 5s, 1m (default 5s, or GRAFT_TIMEOUT)",
+            HelpName = "time",
+            Recursive = true,
+        };
 
-    internal Option<bool> NoInput { get; } = new("--no-input") { Description = "Never ask. A command that needs an answer fails instead", Recursive = true };
+    internal Option<bool> NoInput { get; } =
+        new("--no-input") { Description = "Never ask. A command that needs an answer fails instead", Recursive = true };
 
-    internal Option<string?> Colour { get; } = Choice("--color", null, "Use colours (default auto: at a terminal, unless NO_COLOR is set)", "auto", "always", "never");
+    internal Option<string?> Colour { get; } =
+        Choice(
+            "--color",
+            null,
+            "Use colours (default auto: at a terminal, unless NO_COLOR is set)",
+            "auto",
+            "always",
+            "never"
+        );
 
-    internal Option<string?> Context { get; } = new("--context") { Description = "Use a cluster and a login that graft config set-context has saved", HelpName = "name", Recursive = true };
+    internal Option<string?> Context { get; } =
+        new("--context")
+        {
+            Description = "Use a cluster and a login that graft config set-context has saved",
+            HelpName = "name",
+            Recursive = true,
+        };
 
-    internal Option<string?> Config { get; } = new("--config") { Description = "Read this configuration file and no other (or GRAFT_CONFIG)", HelpName = "path", Recursive = true };
+    internal Option<string?> Config { get; } =
+        new("--config")
+        {
+            Description = "Read this configuration file and no other (or GRAFT_CONFIG)",
+            HelpName = "path",
+            Recursive = true,
+        };
 
     /// <summary>Runs another command, as the shell does. Set by the entry point, which knows all commands.</summary>
     internal Func<IReadOnlyList<string>, Terminal, Task<int>> RunOther { get; init; } =
@@ -58,29 +104,39 @@ internal sealed class Globals
     /// <summary>The authentication and TLS options.</summary>
     internal LoginOptions Login { get; } = new();
 
-    internal IEnumerable<Option> All => [Cluster, Output, Json, Csv, Columns, NoHeader, Quiet, NoInput, Colour, Timeout, Context, Config, .. Login.All];
+    internal IEnumerable<Option> All =>
+        [Cluster, Output, Json, Csv, Columns, NoHeader, Quiet, NoInput, Colour, Timeout, Context, Config, .. Login.All];
 
     /// <summary>Returns the terminal with the input and color flags applied.</summary>
-    internal Terminal Fit(ParseResult typed, Terminal terminal) => terminal with
-    {
-        IsInputTerminal = terminal.IsInputTerminal && !IsNonInteractive(typed, terminal),
-
-        // Read the tokens directly, because GetValue fails for a flag that was given without a value.
-        HasColours = (typed.GetResult(Colour)?.Tokens is [.., var colour]
-            ? colour.Value
-            : terminal.Variable(SettingCatalog.Colour.Variable)) switch
+    internal Terminal Fit(ParseResult typed, Terminal terminal) =>
+        terminal with
         {
-            "always" => true,
-            "never" => false,
-            _ => null,
-        },
-    };
+            IsInputTerminal = terminal.IsInputTerminal && !IsNonInteractive(typed, terminal),
 
-    internal bool IsNonInteractive(ParseResult typed, Terminal terminal) => typed.GetValue(NoInput) || SwitchText.TryRead(terminal.Variable(SettingCatalog.NoInput.Variable)) == true;
+            // Read the tokens directly, because GetValue fails for a flag that was given without a value.
+            HasColours = (
+                typed.GetResult(Colour)?.Tokens is [.., var colour]
+                    ? colour.Value
+                    : terminal.Variable(SettingCatalog.Colour.Variable)
+            ) switch
+            {
+                "always" => true,
+                "never" => false,
+                _ => null,
+            },
+        };
+
+    internal bool IsNonInteractive(ParseResult typed, Terminal terminal) =>
+        typed.GetValue(NoInput) || SwitchText.TryRead(terminal.Variable(SettingCatalog.NoInput.Variable)) == true;
 
     internal static Option<string?> Choice(string name, string? alias, string description, params string[] values)
     {
-        var option = new Option<string?>(name) { Description = description, HelpName = string.Join('|', values), Recursive = alias is not null };
+        var option = new Option<string?>(name)
+        {
+            Description = description,
+            HelpName = string.Join('|', values),
+            Recursive = alias is not null,
+        };
         if (alias is not null)
         {
             option.Aliases.Add(alias);
@@ -98,7 +154,13 @@ internal sealed class Globals
     {
         try
         {
-            return [.. ConfigFiles.Find(null, terminal, SettingUse.Commands).Paths.Where(File.Exists).SelectMany(static path => ConfigFile.Read(path, path).Contexts.Keys)];
+            return
+            [
+                .. ConfigFiles
+                    .Find(null, terminal, SettingUse.Commands)
+                    .Paths.Where(File.Exists)
+                    .SelectMany(static path => ConfigFile.Read(path, path).Contexts.Keys),
+            ];
         }
         catch (FailureException)
         {

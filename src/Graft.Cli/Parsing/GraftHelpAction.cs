@@ -10,7 +10,11 @@ internal sealed class GraftHelpAction(Terminal terminal) : SynchronousCommandLin
     public override int Invoke(ParseResult parseResult)
     {
         var parents = new List<Command>();
-        for (SymbolResult? above = parseResult.CommandResult.Parent; above is CommandResult { Command: not RootCommand } parent; above = parent.Parent)
+        for (
+            SymbolResult? above = parseResult.CommandResult.Parent;
+            above is CommandResult { Command: not RootCommand } parent;
+            above = parent.Parent
+        )
         {
             parents.Insert(0, parent.Command);
         }

@@ -35,7 +35,14 @@ internal static class HelpText
         text.Append(Tagline).Append("\n\nUsage:\n  graft <command> [flags]\n");
         foreach (string group in VerbGroup.All)
         {
-            Rows(text, group, root.Subcommands.OfType<GraftVerb>().Where(verb => verb.Group == group).Select(verb => (verb.Name, verb.Description ?? "")), 14);
+            Rows(
+                text,
+                group,
+                root.Subcommands.OfType<GraftVerb>()
+                    .Where(verb => verb.Group == group)
+                    .Select(verb => (verb.Name, verb.Description ?? "")),
+                14
+            );
         }
 
         Rows(text, "Flags", FlagsOf(root.Options), Column);
@@ -44,7 +51,11 @@ internal static class HelpText
 
     private static void One(StringBuilder text, Command command, string path)
     {
-        string arguments = string.Concat(command.Arguments.Select(argument => argument.Arity.MinimumNumberOfValues > 0 ? $" <{argument.Name}>" : $" [{argument.Name}]"));
+        string arguments = string.Concat(
+            command.Arguments.Select(argument =>
+                argument.Arity.MinimumNumberOfValues > 0 ? $" <{argument.Name}>" : $" [{argument.Name}]"
+            )
+        );
         string usage = command.Subcommands.Count > 0 && command.Action is null ? " <command>" : arguments;
         text.Append(command.Description).Append("\n\nUsage:\n  graft ").Append(path).Append(usage).Append(" [flags]\n");
         if (command is GraftVerb { Remarks.Count: > 0 } explained)
@@ -68,14 +79,21 @@ internal static class HelpText
     }
 
     private static IEnumerable<(string, string)> FlagsOf(IEnumerable<Option> options) =>
-        options.Where(option => !option.Hidden).Select(option =>
-        {
-            string? alias = option.Aliases.FirstOrDefault(each => each.StartsWith('-') && each.Length == 2);
-            string value = option.HelpName is { } name ? $" <{name}>" : "";
-            return ($"{(alias is null ? "    " : $"{alias}, ")}{option.Name}{value}", option.Description ?? "");
-        });
+        options
+            .Where(option => !option.Hidden)
+            .Select(option =>
+            {
+                string? alias = option.Aliases.FirstOrDefault(each => each.StartsWith('-') && each.Length == 2);
+                string value = option.HelpName is { } name ? $" <{name}>" : "";
+                return ($"{(alias is null ? "    " : $"{alias}, ")}{option.Name}{value}", option.Description ?? "");
+            });
 
-    private static void Rows(StringBuilder text, string title, IEnumerable<(string Name, string Description)> rows, int column)
+    private static void Rows(
+        StringBuilder text,
+        string title,
+        IEnumerable<(string Name, string Description)> rows,
+        int column
+    )
     {
         (string Name, string Description)[] all = [.. rows];
         if (all.Length == 0)

@@ -28,17 +28,24 @@ internal sealed class Invocation
         Format = FormatOf(typed, globals, terminal);
         if (Text(globals.Colour, SettingCatalog.Colour) is not (null or "auto" or "always" or "never") and var colour)
         {
-            throw Failure.Usage($"{SourceOf(globals.Colour, SettingCatalog.Colour)}: expected auto, always or never, found '{colour}'");
+            throw Failure.Usage(
+                $"{SourceOf(globals.Colour, SettingCatalog.Colour)}: expected auto, always or never, found '{colour}'"
+            );
         }
 
         IsQuiet = typed.GetValue(globals.Quiet);
         HasHeader = !typed.GetValue(globals.NoHeader);
-        string[] columns = (typed.GetValue(globals.Columns) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        string[] columns = (typed.GetValue(globals.Columns) ?? "").Split(
+            ',',
+            StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
+        );
         Shape = new TableFormat(Format, HasHeader, [.. columns], terminal.Screen);
         Seeds = SeedList.Choose(typed.GetValue(globals.Cluster) ?? [], terminal);
         string? timeout = typed.GetValue(globals.Timeout);
-        Timeout = timeout is not null ? ReadDuration(timeout, "--timeout")
-            : terminal.Variable("GRAFT_TIMEOUT") is { Length: > 0 } variable ? ReadDuration(variable, terminal.SourceOf("GRAFT_TIMEOUT"))
+        Timeout =
+            timeout is not null ? ReadDuration(timeout, "--timeout")
+            : terminal.Variable("GRAFT_TIMEOUT") is { Length: > 0 } variable
+                ? ReadDuration(variable, terminal.SourceOf("GRAFT_TIMEOUT"))
             : DefaultTimeout;
         EndsAfter = timeout is null ? System.Threading.Timeout.InfiniteTimeSpan : Timeout;
         SecretFile = globals.Login.SecretFile(typed, terminal);
@@ -51,7 +58,14 @@ internal sealed class Invocation
     /// <summary>Copies an invocation for a different, local cluster, without credentials.</summary>
     internal Invocation(Invocation run, SeedList seeds)
     {
-        (Typed, Terminal, Settings, Format, IsQuiet, HasHeader) = (run.Typed, run.Terminal, run.Settings, run.Format, run.IsQuiet, run.HasHeader);
+        (Typed, Terminal, Settings, Format, IsQuiet, HasHeader) = (
+            run.Typed,
+            run.Terminal,
+            run.Settings,
+            run.Format,
+            run.IsQuiet,
+            run.HasHeader
+        );
         (_machine, _globals) = (run._machine, run._globals);
         (Timeout, OutageTimeout, Shape) = (run.Timeout, run.OutageTimeout, run.Shape);
         (Seeds, _login) = (seeds, new Lazy<(Credential?, AuthenticationHeaderValue?)>((null, null)));
@@ -102,9 +116,13 @@ internal sealed class Invocation
     /// The TLS options for a call. Checks that the files exist, so that the call isn't retried pointlessly.
     /// </summary>
     /// <exception cref="FailureException">A specified file doesn't exist.</exception>
-    internal TlsOptions? TlsOfCalls => new[] { Tls?.AuthorityPath, Tls?.CertificatePath, Tls?.KeyPath }.FirstOrDefault(static path => path is not null && !File.Exists(path)) is { } missing
-        ? throw Failure.Usage($"there is no file '{missing}' with a certificate or a key", "graft config explain")
-        : Tls;
+    internal TlsOptions? TlsOfCalls =>
+        new[] { Tls?.AuthorityPath, Tls?.CertificatePath, Tls?.KeyPath }.FirstOrDefault(static path =>
+            path is not null && !File.Exists(path)
+        )
+            is { } missing
+            ? throw Failure.Usage($"there is no file '{missing}' with a certificate or a key", "graft config explain")
+            : Tls;
 
     /// <summary>The credentials, or null if none were specified. The first access may prompt for a password.</summary>
     internal Credential? Credential => _login.Value.Credential;
@@ -124,7 +142,10 @@ internal sealed class Invocation
 
     /// <summary>Whether errors should be printed as JSON. Works even if the command line failed to parse.</summary>
     internal static bool WantsJson(ParseResult typed, Globals globals, Terminal terminal) =>
-        typed.GetResult(globals.Json) is { Implicit: false } || (typed.GetResult(globals.Output)?.Tokens is [.., var last] ? last.Value : OutputOf(typed, globals, terminal)) is "json" or "jsonl";
+        typed.GetResult(globals.Json) is { Implicit: false }
+        || (typed.GetResult(globals.Output)?.Tokens is [.., var last] ? last.Value : OutputOf(typed, globals, terminal))
+            is "json"
+                or "jsonl";
 
     internal static TimeSpan ReadDuration(string text, string source) =>
         Durations.TryParse(text, out TimeSpan length) && length > TimeSpan.Zero && length <= TimeoutMax
@@ -135,19 +156,27 @@ internal sealed class Invocation
     /// Returns a setting's value from its flag, or else from an environment variable or configuration file. Null if it
     /// isn't set.
     /// </summary>
-    internal string? Text(Option<string?> flag, Setting setting) => Typed.GetValue(flag) ?? (Terminal.Variable(setting.Variable) is { Length: > 0 } text ? text : null);
+    internal string? Text(Option<string?> flag, Setting setting) =>
+        Typed.GetValue(flag) ?? (Terminal.Variable(setting.Variable) is { Length: > 0 } text ? text : null);
 
     /// <summary>The SQLite library for reading local files, or null for the bundled one.</summary>
-    internal string? SqliteLibrary => Terminal.Variable(SettingCatalog.Sqlite.Variable) is { Length: > 0 } library && library != SettingCatalog.BundledSqlite ? library : null;
+    internal string? SqliteLibrary =>
+        Terminal.Variable(SettingCatalog.Sqlite.Variable) is { Length: > 0 } library
+        && library != SettingCatalog.BundledSqlite
+            ? library
+            : null;
 
     /// <summary>
     /// Returns a Boolean setting from its flag, or else from an environment variable or configuration file.
     /// </summary>
     internal bool IsOn(Option<bool> flag, Setting setting) =>
-        Typed.GetResult(flag) is { Implicit: false } ? Typed.GetValue(flag) : Terminal.Variable(setting.Variable) is "1" or "true";
+        Typed.GetResult(flag) is { Implicit: false }
+            ? Typed.GetValue(flag)
+            : Terminal.Variable(setting.Variable) is "1" or "true";
 
     /// <summary>Returns the source of the value from <see cref="Text"/>, for error messages.</summary>
-    internal string SourceOf(Option<string?> flag, Setting setting) => Typed.GetValue(flag) is not null ? flag.Name : Terminal.SourceOf(setting.Variable);
+    internal string SourceOf(Option<string?> flag, Setting setting) =>
+        Typed.GetValue(flag) is not null ? flag.Name : Terminal.SourceOf(setting.Variable);
 
     /// <summary>Runs another command against the same cluster, with the same credentials.</summary>
     /// <param name="words">The arguments that would follow <c>graft</c>.</param>
@@ -155,16 +184,26 @@ internal sealed class Invocation
     /// <param name="transaction">The transaction that the command's writes join, or null for none.</param>
     /// <exception cref="FailureException">The command failed.</exception>
     internal async Task<int> RunOtherAsync(
-        IEnumerable<string> words, TextWriter output,
-        Func<IReadOnlyList<SqlStatement>, CancellationToken, Task<SqlAnswer>>? transaction = null)
+        IEnumerable<string> words,
+        TextWriter output,
+        Func<IReadOnlyList<SqlStatement>, CancellationToken, Task<SqlAnswer>>? transaction = null
+    )
     {
         var opened = new ConcurrentQueue<IAsyncDisposable>();
-        string[] flags = FlagsThat(static setting => setting != SettingCatalog.Cluster && setting != SettingCatalog.Output);
+        string[] flags = FlagsThat(static setting =>
+            setting != SettingCatalog.Cluster && setting != SettingCatalog.Output
+        );
         try
         {
             return await _globals.RunOther(
                 [.. words, "-c", string.Join(',', Seeds.Addresses), .. flags],
-                _machine with { Out = output, Opened = opened.Enqueue, Transaction = transaction });
+                _machine with
+                {
+                    Out = output,
+                    Opened = opened.Enqueue,
+                    Transaction = transaction,
+                }
+            );
         }
         finally
         {
@@ -187,16 +226,28 @@ internal sealed class Invocation
     internal Invocation ForTarget(string target, bool isSameCluster)
     {
         bool isContext = !target.Contains(':', StringComparison.Ordinal);
-        string[] flags = FlagsThat(setting => setting != SettingCatalog.Cluster && (isSameCluster || !(setting.IsOfCluster || setting == SettingCatalog.Context)));
-        return _globals.ReadOther([Typed.CommandResult.Command.Name, isContext ? "--context" : "-c", target, .. flags], _machine);
+        string[] flags = FlagsThat(setting =>
+            setting != SettingCatalog.Cluster
+            && (isSameCluster || !(setting.IsOfCluster || setting == SettingCatalog.Context))
+        );
+        return _globals.ReadOther(
+            [Typed.CommandResult.Command.Name, isContext ? "--context" : "-c", target, .. flags],
+            _machine
+        );
     }
 
     private string[] FlagsThat(Func<Setting, bool> isWanted) =>
-    [
-        .. Typed.RootCommandResult.Command.Options
-            .Where(option => Array.Exists(SettingCatalog.All, setting => setting.Flag == option.Name && isWanted(setting)))
-            .SelectMany(option => Typed.GetResult(option) is { Implicit: false } said ? said.Tokens.Select(static token => token.Value).Prepend(option.Name) : []),
-    ];
+        [
+            .. Typed
+                .RootCommandResult.Command.Options.Where(option =>
+                    Array.Exists(SettingCatalog.All, setting => setting.Flag == option.Name && isWanted(setting))
+                )
+                .SelectMany(option =>
+                    Typed.GetResult(option) is { Implicit: false } said
+                        ? said.Tokens.Select(static token => token.Value).Prepend(option.Name)
+                        : []
+                ),
+        ];
 
     /// <summary>Prints an informational line to standard error, unless <c>--quiet</c> is set.</summary>
     internal void Inform(string line)
@@ -222,10 +273,12 @@ internal sealed class Invocation
 
     private static OutputFormat FormatOf(ParseResult typed, Globals globals, Terminal terminal)
     {
-        (string name, string source) = typed.GetValue(globals.Json) ? ("json", "--json")
+        (string name, string source) =
+            typed.GetValue(globals.Json) ? ("json", "--json")
             : typed.GetValue(globals.Csv) ? ("csv", "--csv")
             : typed.GetValue(globals.Output) is { } flag ? (flag, "--output")
-            : terminal.Variable("GRAFT_OUTPUT") is { Length: > 0 } variable ? (variable, terminal.SourceOf("GRAFT_OUTPUT"))
+            : terminal.Variable("GRAFT_OUTPUT") is { Length: > 0 } variable
+                ? (variable, terminal.SourceOf("GRAFT_OUTPUT"))
             : ("table", "");
         return name switch
         {

@@ -17,15 +17,46 @@ internal sealed class LoginOptions
     private const string TlsVariable = "GRAFT_TLS";
     private const string PlainVariable = "GRAFT_PLAIN_LOGIN";
 
-    private readonly Option<string?> _user = Text("--user", "Log in as this user; the password comes from --password-file, GRAFT_PASSWORD or a prompt", "name");
+    private readonly Option<string?> _user = Text(
+        "--user",
+        "Log in as this user; the password comes from --password-file, GRAFT_PASSWORD or a prompt",
+        "name"
+    );
     private readonly Option<string?> _passwordFile = Text("--password-file", "File with the password", "path");
-    private readonly Option<string?> _tokenFile = Text("--token-file", "Log in with the token in a file (or GRAFT_TOKEN)", "path");
-    private readonly Option<string?> _token = Text("--token", "Log in with a token; others on this machine can see it", "token", isHidden: true);
-    private readonly Option<string?> _secretFile = Text("--secret-file", "File with the cluster's secret: for graft start, or to log in without a user", "path");
-    private readonly Option<bool> _tls = new("--tls") { Description = "Use TLS, and trust the authorities that the operating system trusts", Recursive = true };
-    private readonly Option<string?> _authority = Text("--ca", "Use TLS, and trust the authorities in this PEM file", "path", "--tls-ca");
+    private readonly Option<string?> _tokenFile = Text(
+        "--token-file",
+        "Log in with the token in a file (or GRAFT_TOKEN)",
+        "path"
+    );
+    private readonly Option<string?> _token = Text(
+        "--token",
+        "Log in with a token; others on this machine can see it",
+        "token",
+        isHidden: true
+    );
+    private readonly Option<string?> _secretFile = Text(
+        "--secret-file",
+        "File with the cluster's secret: for graft start, or to log in without a user",
+        "path"
+    );
+    private readonly Option<bool> _tls = new("--tls")
+    {
+        Description = "Use TLS, and trust the authorities that the operating system trusts",
+        Recursive = true,
+    };
+    private readonly Option<string?> _authority = Text(
+        "--ca",
+        "Use TLS, and trust the authorities in this PEM file",
+        "path",
+        "--tls-ca"
+    );
     private readonly Option<string?> _certificate = Text("--cert", "Own certificate, PEM or PFX", "path", "--tls-cert");
-    private readonly Option<string?> _key = Text("--key", "Key of that certificate, if it's in another file", "path", "--tls-key");
+    private readonly Option<string?> _key = Text(
+        "--key",
+        "Key of that certificate, if it's in another file",
+        "path",
+        "--tls-key"
+    );
 
     private readonly Option<bool> _plain = new("--plain-login")
     {
@@ -41,7 +72,8 @@ internal sealed class LoginOptions
         typed.GetValue(_plain) || terminal.Variable(PlainVariable) is "1" or "true";
 
     /// <summary>Returns the path of the cluster secret file, if specified.</summary>
-    internal string? SecretFile(ParseResult typed, Terminal terminal) => Value(typed, terminal, _secretFile, SecretFileVariable);
+    internal string? SecretFile(ParseResult typed, Terminal terminal) =>
+        Value(typed, terminal, _secretFile, SecretFileVariable);
 
     /// <summary>Returns the TLS options, or null for plain TCP.</summary>
     internal TlsOptions? Tls(ParseResult typed, Terminal terminal)
@@ -54,9 +86,18 @@ internal sealed class LoginOptions
             throw Failure.Usage("--key needs --cert: the certificate that the key belongs to");
         }
 
-        return authority is null && certificate is null && !typed.GetValue(_tls) && terminal.Variable(TlsVariable) is not ("1" or "true")
+        return
+            authority is null
+            && certificate is null
+            && !typed.GetValue(_tls)
+            && terminal.Variable(TlsVariable) is not ("1" or "true")
             ? null
-            : new TlsOptions { AuthorityPath = authority, CertificatePath = certificate, KeyPath = key };
+            : new TlsOptions
+            {
+                AuthorityPath = authority,
+                CertificatePath = certificate,
+                KeyPath = key,
+            };
     }
 
     /// <summary>
@@ -79,7 +120,9 @@ internal sealed class LoginOptions
 
         if (token is not null)
         {
-            terminal.Error.WriteLine($"warning: others on this machine can see a token that is typed; use --token-file or {TokenVariable}");
+            terminal.Error.WriteLine(
+                $"warning: others on this machine can see a token that is typed; use --token-file or {TokenVariable}"
+            );
         }
 
         bool isTyped = user is not null || token is not null || tokenFile is not null || secretFile is not null;
@@ -100,12 +143,26 @@ internal sealed class LoginOptions
         if (!string.IsNullOrEmpty(user))
         {
             string password = Password(typed, terminal, user);
-            return (Read(() => Credential.OfUser(user, password)), new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))));
+            return (
+                Read(() => Credential.OfUser(user, password)),
+                new AuthenticationHeaderValue(
+                    "Basic",
+                    Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))
+                )
+            );
         }
 
         return string.IsNullOrEmpty(secretFile)
             ? (null, null)
-            : (Read(() => Credential.OfSecret(SecretText.ReadFile(secretFile), expectsProof: !SecretText.HasWildcard(secretFile))), null);
+            : (
+                Read(() =>
+                    Credential.OfSecret(
+                        SecretText.ReadFile(secretFile),
+                        expectsProof: !SecretText.HasWildcard(secretFile)
+                    )
+                ),
+                null
+            );
     }
 
     private static Credential Read(Func<Credential> read)
@@ -122,18 +179,32 @@ internal sealed class LoginOptions
     }
 
     private string Password(ParseResult typed, Terminal terminal, string user) =>
-        Value(typed, terminal, _passwordFile, "GRAFT_PASSWORD_FILE") is { } path ? SecretText.ReadFile(path)
-        : SecretText.ReadVariable(terminal, "GRAFT_PASSWORD")
-            ?? SecretText.Prompt(terminal, $"Password of {user}: ")
-            ?? throw Failure.Usage(
-                $"--user {user} needs a password: in the file of --password-file, or in GRAFT_PASSWORD");
+        Value(typed, terminal, _passwordFile, "GRAFT_PASSWORD_FILE") is { } path
+            ? SecretText.ReadFile(path)
+            : SecretText.ReadVariable(terminal, "GRAFT_PASSWORD")
+                ?? SecretText.Prompt(terminal, $"Password of {user}: ")
+                ?? throw Failure.Usage(
+                    $"--user {user} needs a password: in the file of --password-file, or in GRAFT_PASSWORD"
+                );
 
     private static string? Value(ParseResult typed, Terminal terminal, Option<string?> option, string variable) =>
         typed.GetValue(option) ?? (terminal.Variable(variable) is { Length: > 0 } text ? text : null);
 
-    private static Option<string?> Text(string name, string description, string value, string? alias = null, bool isHidden = false)
+    private static Option<string?> Text(
+        string name,
+        string description,
+        string value,
+        string? alias = null,
+        bool isHidden = false
+    )
     {
-        var option = new Option<string?>(name) { Description = description, HelpName = value, Recursive = true, Hidden = isHidden };
+        var option = new Option<string?>(name)
+        {
+            Description = description,
+            HelpName = value,
+            Recursive = true,
+            Hidden = isHidden,
+        };
         if (alias is not null)
         {
             option.Aliases.Add(alias);

@@ -17,7 +17,12 @@ internal sealed class MemberConnections
     /// <param name="patience">The timeout for connecting, and for the handshake.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <exception cref="IOException">The member is unreachable, or rejects the credentials.</exception>
-    internal async Task<CallConnection> OpenAsync(Invocation run, NodeAddress node, TimeSpan patience, CancellationToken cancellation)
+    internal async Task<CallConnection> OpenAsync(
+        Invocation run,
+        NodeAddress node,
+        TimeSpan patience,
+        CancellationToken cancellation
+    )
     {
         lock (_gate)
         {
@@ -31,11 +36,17 @@ internal sealed class MemberConnections
         }
 
         CallConnection connection = await CallConnection.OpenAsync(
-            new CallConnectionOptions { Credential = run.Credential, ConnectTimeout = patience, HelloTimeout = patience },
+            new CallConnectionOptions
+            {
+                Credential = run.Credential,
+                ConnectTimeout = patience,
+                HelloTimeout = patience,
+            },
             new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsOfCalls }),
             node,
             run.Terminal.Time,
-            cancellation);
+            cancellation
+        );
         lock (_gate)
         {
             _all.Add(connection);

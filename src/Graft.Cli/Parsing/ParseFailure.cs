@@ -29,14 +29,24 @@ internal static class ParseFailure
         string help = HelpOn(parsed.CommandResult);
 
         // The parser treats an unknown flag as an argument, and then reports the next argument as the extra one.
-        string? unknown = parsed.Tokens.FirstOrDefault(token => token.Type == TokenType.Argument && LooksLikeFlag(token.Value))?.Value
+        string? unknown = parsed
+            .Tokens.FirstOrDefault(token => token.Type == TokenType.Argument && LooksLikeFlag(token.Value))
+            ?.Value
             ?? (parsed.UnmatchedTokens is [string first, ..] ? first : null);
         if (unknown is null)
         {
             // The parser's own message names the command rather than the missing argument.
-            if (command.Arguments.FirstOrDefault(argument => (parsed.GetResult(argument)?.Tokens.Count ?? 0) < argument.Arity.MinimumNumberOfValues) is { } missing)
+            if (
+                command.Arguments.FirstOrDefault(argument =>
+                    (parsed.GetResult(argument)?.Tokens.Count ?? 0) < argument.Arity.MinimumNumberOfValues
+                ) is
+                { } missing
+            )
             {
-                return new Failure(FailureCode.Usage, $"{path} needs one more argument: {missing.HelpName ?? missing.Name}")
+                return new Failure(
+                    FailureCode.Usage,
+                    $"{path} needs one more argument: {missing.HelpName ?? missing.Name}"
+                )
                 {
                     Facts = FactsOf(missing),
                     Hints = [help],
@@ -49,21 +59,30 @@ internal static class ParseFailure
             }
 
             string message = parsed.Errors[0].Message.TrimEnd('.');
-            return new Failure(FailureCode.Usage, $"{path}: {char.ToLowerInvariant(message[0])}{message[1..]}") { Hints = [help] };
+            return new Failure(FailureCode.Usage, $"{path}: {char.ToLowerInvariant(message[0])}{message[1..]}")
+            {
+                Hints = [help],
+            };
         }
 
         bool isFlag = unknown.StartsWith('-');
-        IEnumerable<string> known = isFlag ? FlagsOf(parsed.CommandResult) : command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name);
+        IEnumerable<string> known = isFlag
+            ? FlagsOf(parsed.CommandResult)
+            : command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name);
         string[] near = Suggestions.For(unknown, known);
-        string what = isFlag ? $"'{unknown}' is no flag of {path}"
+        string what =
+            isFlag ? $"'{unknown}' is no flag of {path}"
             : command.Subcommands.Count > 0 ? $"'{unknown}' is not a {path} command"
             : $"'{unknown}' is one argument too many for {path}";
         return new Failure(FailureCode.Usage, what)
         {
-            Facts = near.Length > 0 ? [$"did you mean: {string.Join(", ", near)}"]
-                : command.Arguments.Any(argument => argument.Name == "sql") && !isFlag ? ["put SQL in quotes, so that it's one argument"]
+            Facts =
+                near.Length > 0 ? [$"did you mean: {string.Join(", ", near)}"]
+                : command.Arguments.Any(argument => argument.Name == "sql") && !isFlag
+                    ? ["put SQL in quotes, so that it's one argument"]
                 : [],
-            Hints = unknown == "join" ? ["graft start ADDRESS -c PEER", help]
+            Hints =
+                unknown == "join" ? ["graft start ADDRESS -c PEER", help]
                 : parsed.CommandResult.IdentifierToken.Value == "exec" ? ["graft exec -- PROGRAM ARGUMENTS", help]
                 : [help],
         };
@@ -74,7 +93,9 @@ internal static class ParseFailure
     /// with two hyphens, but continues with characters that no flag has.
     /// </summary>
     internal static bool LooksLikeFlag(string text) =>
-        text.StartsWith('-') && text.TrimStart('-') is { Length: > 0 } name && char.IsAsciiLetter(name[0])
+        text.StartsWith('-')
+        && text.TrimStart('-') is { Length: > 0 } name
+        && char.IsAsciiLetter(name[0])
         && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '=' or ':' or '.');
 
     /// <summary>Returns the full name of a command, including its parent commands.</summary>
@@ -82,17 +103,18 @@ internal static class ParseFailure
         result.Parent is CommandResult parent ? $"{PathOf(parent)} {result.Command.Name}" : "graft";
 
     /// <summary>Returns the command line that prints a command's help.</summary>
-    internal static string HelpOn(CommandResult result) => PathOf(result) is var path && path == "graft" ? path + " help" : $"graft help {path["graft ".Length..]}";
+    internal static string HelpOn(CommandResult result) =>
+        PathOf(result) is var path && path == "graft" ? path + " help" : $"graft help {path["graft ".Length..]}";
 
     private static ImmutableArray<string> FactsOf(Symbol symbol) =>
         symbol.Description is { Length: > 0 } meaning ? [$"{char.ToLowerInvariant(meaning[0])}{meaning[1..]}"] : [];
 
-    private static Failure NeedsValue(ParseResult parsed, Option option, string typed) => new(
-        FailureCode.Usage, $"{typed} needs a value{(option.HelpName is { Length: > 0 } value ? $": {value}" : "")}")
-    {
-        Facts = FactsOf(option),
-        Hints = [HelpOn(parsed.CommandResult)],
-    };
+    private static Failure NeedsValue(ParseResult parsed, Option option, string typed) =>
+        new(FailureCode.Usage, $"{typed} needs a value{(option.HelpName is { Length: > 0 } value ? $": {value}" : "")}")
+        {
+            Facts = FactsOf(option),
+            Hints = [HelpOn(parsed.CommandResult)],
+        };
 
     // Finds a flag that has another flag in place of its value. To pass such a value on purpose, use --flag=value.
     private static (Option Option, string Typed)? FindFlagBeforeFlag(IReadOnlyList<string> typed, ParseResult parsed)
@@ -117,14 +139,18 @@ internal static class ParseFailure
     }
 
     // Finds a flag at the end of the line that lacks its value.
-    private static Option? FindBareFlag(ParseResult parsed) => OptionsOf(parsed.CommandResult).FirstOrDefault(
-        option => option.Arity.MinimumNumberOfValues > 0
-            && parsed.GetResult(option) is { Implicit: false, Tokens.Count: 0 });
+    private static Option? FindBareFlag(ParseResult parsed) =>
+        OptionsOf(parsed.CommandResult)
+            .FirstOrDefault(option =>
+                option.Arity.MinimumNumberOfValues > 0
+                && parsed.GetResult(option) is { Implicit: false, Tokens.Count: 0 }
+            );
 
     private static IEnumerable<string> FlagsOf(CommandResult result) =>
         OptionsOf(result).SelectMany(static option => option.Aliases.Append(option.Name));
 
-    private static IEnumerable<Option> OptionsOf(CommandResult result) => result.Parent is CommandResult parent
-        ? result.Command.Options.Concat(OptionsOf(parent))
-        : result.Command.Options;
+    private static IEnumerable<Option> OptionsOf(CommandResult result) =>
+        result.Parent is CommandResult parent
+            ? result.Command.Options.Concat(OptionsOf(parent))
+            : result.Command.Options;
 }

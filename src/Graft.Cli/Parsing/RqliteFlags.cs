@@ -32,7 +32,8 @@ internal static class RqliteFlags
         ["http-addr"] = "the address itself: graft start HOST:PORT. Clients and nodes share it",
         ["http-adv-addr"] = "--advertise HOST:PORT",
         ["http-allow-origin"] = "nothing on the command line: AllowedOrigins of ServerOptions",
-        ["auth"] = "--secret-file FILE has everybody log in, and graft user import FILE makes the users of an auth file",
+        ["auth"] =
+            "--secret-file FILE has everybody log in, and graft user import FILE makes the users of an auth file",
         ["auto-backup"] = "graft backup FILE, run by cron or a timer",
         ["auto-restore"] = "graft restore FILE",
         ["http-ca-cert"] = "--ca FILE",

@@ -13,12 +13,14 @@ internal static class SecretText
         try
         {
             return ReadLines(path)
-                    .FirstOrDefault(static line => line.Length > 0 && line != "*" && !line.StartsWith('#'))
+                .FirstOrDefault(static line => line.Length > 0 && line != "*" && !line.StartsWith('#'))
                 ?? throw Failure.Usage($"the file '{path}' is empty");
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or FormatException)
         {
-            throw new FailureException(new Failure(FailureCode.Usage, $"the file '{path}' can't be read") { Facts = [unreadable.Message] });
+            throw new FailureException(
+                new Failure(FailureCode.Usage, $"the file '{path}' can't be read") { Facts = [unreadable.Message] }
+            );
         }
     }
 
@@ -42,7 +44,11 @@ internal static class SecretText
 
         terminal.Error.Write(question);
         var text = new StringBuilder();
-        for (ConsoleKeyInfo key = Console.ReadKey(intercept: true); key.Key != ConsoleKey.Enter; key = Console.ReadKey(intercept: true))
+        for (
+            ConsoleKeyInfo key = Console.ReadKey(intercept: true);
+            key.Key != ConsoleKey.Enter;
+            key = Console.ReadKey(intercept: true)
+        )
         {
             if (key.Key == ConsoleKey.Backspace)
             {
@@ -60,10 +66,12 @@ internal static class SecretText
 
     // .NET decodes environment variables and keys as UTF-8, and substitutes U+FFFD for invalid bytes.
     private static string EnsureValidUtf8(string text, string source) =>
-        !text.Contains('\uFFFD', StringComparison.Ordinal) ? text
-        : throw Failure.Usage(
-            $"{source} has letters that aren't UTF-8. Write the password into a file, save that as UTF-8, and name it "
-                + "with --password-file, or with --new-password-file for a new one");
+        !text.Contains('\uFFFD', StringComparison.Ordinal)
+            ? text
+            : throw Failure.Usage(
+                $"{source} has letters that aren't UTF-8. Write the password into a file, save that as UTF-8, and name it "
+                    + "with --password-file, or with --new-password-file for a new one"
+            );
 
     private static string[] ReadLines(string path) =>
         SecretBytes.Read(File.ReadAllBytes(path)).Split(['\n', '\r'], StringSplitOptions.TrimEntries);

@@ -49,12 +49,15 @@ internal sealed record SeedList(ImmutableArray<NodeAddress> Addresses, string Or
     internal static NodeAddress ReadOne(string text, string source) =>
         NodeAddress.TryParse(text.Trim(), out NodeAddress address, out string error) && address.Port > 0
             ? address
-            : throw new FailureException(new Failure(FailureCode.Usage, $"{source}: expected <host>:<port>, found '{text}'")
-            {
-                Facts = error.Length > 0 ? [error.TrimEnd('.')] : ["port 0 can't be called"],
-            });
+            : throw new FailureException(
+                new Failure(FailureCode.Usage, $"{source}: expected <host>:<port>, found '{text}'")
+                {
+                    Facts = error.Length > 0 ? [error.TrimEnd('.')] : ["port 0 can't be called"],
+                }
+            );
 
     public override string ToString() => string.Join(", ", Addresses);
 
-    private static NodeAddress[] Read(string text, string source) => Array.ConvertAll(text.Split(','), part => ReadOne(part, source));
+    private static NodeAddress[] Read(string text, string source) =>
+        Array.ConvertAll(text.Split(','), part => ReadOne(part, source));
 }

@@ -1,5 +1,5 @@
-using System.CommandLine;
 using System.Collections.Immutable;
+using System.CommandLine;
 
 namespace Graft.Cli;
 
@@ -18,23 +18,39 @@ internal sealed class Settings
     private readonly Terminal _terminal;
     private readonly ImmutableArray<Func<Setting, FoundSetting?>> _sources;
 
-    private Settings(Terminal terminal, ImmutableArray<ConfigFile> files, string? flagContext, IReadOnlyCollection<string> flagCluster, bool isExpected)
+    private Settings(
+        Terminal terminal,
+        ImmutableArray<ConfigFile> files,
+        string? flagContext,
+        IReadOnlyCollection<string> flagCluster,
+        bool isExpected
+    )
     {
         _terminal = terminal;
         Files = files;
-        FoundSetting? chosen = flagContext is not null ? new FoundSetting(flagContext, SettingCatalog.Context.Flag)
+        FoundSetting? chosen = flagContext is not null
+            ? new FoundSetting(flagContext, SettingCatalog.Context.Flag)
             : OfEnvironment(SettingCatalog.Context) ?? OfFiles(SettingCatalog.Context);
-        Dictionary<string, FoundSetting>? context = chosen is { Value.Length: > 0 } named ? Find(files, named, isExpected) : null;
+        Dictionary<string, FoundSetting>? context = chosen is { Value.Length: > 0 } named
+            ? Find(files, named, isExpected)
+            : null;
         if (flagContext is null && context is not null && IsElsewhere(context, flagCluster))
         {
             context = null;
         }
 
         Context = context is null ? null : chosen;
-        Func<Setting, FoundSetting?> ofContext = setting => context is not null && context.TryGetValue(setting.Key, out FoundSetting found) ? found : null;
-        Func<Setting, FoundSetting?> ofFiles = setting => context is not null && setting.IsOfCluster ? null : OfFiles(setting);
+        Func<Setting, FoundSetting?> ofContext = setting =>
+            context is not null && context.TryGetValue(setting.Key, out FoundSetting found) ? found : null;
+        Func<Setting, FoundSetting?> ofFiles = setting =>
+            context is not null && setting.IsOfCluster ? null : OfFiles(setting);
         _sources = flagContext is not null
-            ? [ofContext, setting => setting.IsOfCluster && setting != SettingCatalog.Password ? null : OfEnvironment(setting), ofFiles]
+            ?
+            [
+                ofContext,
+                setting => setting.IsOfCluster && setting != SettingCatalog.Password ? null : OfEnvironment(setting),
+                ofFiles,
+            ]
             : [OfEnvironment, ofContext, ofFiles];
     }
 
@@ -52,8 +68,19 @@ internal sealed class Settings
 
         // A command that edits the file may be creating it or fixing its content.
         bool isEdited = typed.CommandResult.Command.Name is VerbNames.UseContext or VerbNames.SetContext;
-        ImmutableArray<ConfigFile> files = [.. paths.Where(path => (isNamed && !isEdited) || File.Exists(path)).Select(path => ConfigFile.Read(path, ConfigFiles.Show(path, terminal)))];
-        return new Settings(terminal, files, typed.GetValue(globals.Context), typed.GetValue(globals.Cluster) ?? [], !isEdited);
+        ImmutableArray<ConfigFile> files =
+        [
+            .. paths
+                .Where(path => (isNamed && !isEdited) || File.Exists(path))
+                .Select(path => ConfigFile.Read(path, ConfigFiles.Show(path, terminal))),
+        ];
+        return new Settings(
+            terminal,
+            files,
+            typed.GetValue(globals.Context),
+            typed.GetValue(globals.Cluster) ?? [],
+            !isEdited
+        );
     }
 
     /// <summary>Returns whether a command uses the node settings or the client settings.</summary>
@@ -70,7 +97,10 @@ internal sealed class Settings
                 return found;
             }
 
-            if (setting.Group != SettingGroup.Single && SettingCatalog.All.Any(other => other.Group == setting.Group && place(other) is not null))
+            if (
+                setting.Group != SettingGroup.Single
+                && SettingCatalog.All.Any(other => other.Group == setting.Group && place(other) is not null)
+            )
             {
                 return null;
             }
@@ -82,20 +112,40 @@ internal sealed class Settings
     /// <summary>Returns a setting's values from all sources, including overridden ones.</summary>
     internal IEnumerable<FoundSetting> FindAll(Setting setting) =>
         new[] { OfEnvironment(setting) }
-            .Concat(Files.Select(file => Context is { } context && file.Contexts.GetValueOrDefault(context.Value)?.TryGetValue(setting.Key, out FoundSetting found) == true ? found : (FoundSetting?)null))
-            .Concat(Files.Select(file => file.Values.TryGetValue(setting.Key, out FoundSetting found) ? found : (FoundSetting?)null))
+            .Concat(
+                Files.Select(file =>
+                    Context is { } context
+                    && file.Contexts.GetValueOrDefault(context.Value)?.TryGetValue(setting.Key, out FoundSetting found)
+                        == true
+                        ? found
+                        : (FoundSetting?)null
+                )
+            )
+            .Concat(
+                Files.Select(file =>
+                    file.Values.TryGetValue(setting.Key, out FoundSetting found) ? found : (FoundSetting?)null
+                )
+            )
             .OfType<FoundSetting>();
 
     /// <summary>Returns a terminal whose variables resolve settings from all sources.</summary>
-    internal Terminal ToTerminal() => _terminal with
-    {
-        Variable = name => Array.Find(SettingCatalog.All, setting => setting.Variable == name) is { } setting ? Find(setting)?.Value : _terminal.Variable(name),
-        SourceOf = name => Array.Find(SettingCatalog.All, setting => setting.Variable == name) is { } setting ? Find(setting)?.Source ?? name : name,
-    };
+    internal Terminal ToTerminal() =>
+        _terminal with
+        {
+            Variable = name =>
+                Array.Find(SettingCatalog.All, setting => setting.Variable == name) is { } setting
+                    ? Find(setting)?.Value
+                    : _terminal.Variable(name),
+            SourceOf = name =>
+                Array.Find(SettingCatalog.All, setting => setting.Variable == name) is { } setting
+                    ? Find(setting)?.Source ?? name
+                    : name,
+        };
 
-    private FoundSetting? OfEnvironment(Setting setting) => _terminal.Variable(setting.Variable) is { Length: > 0 } value
-        ? new FoundSetting(setting.IsSwitch ? SwitchText.Read(value, setting.Variable) : value, setting.Variable)
-        : null;
+    private FoundSetting? OfEnvironment(Setting setting) =>
+        _terminal.Variable(setting.Variable) is { Length: > 0 } value
+            ? new FoundSetting(setting.IsSwitch ? SwitchText.Read(value, setting.Variable) : value, setting.Variable)
+            : null;
 
     private FoundSetting? OfFiles(Setting setting)
     {
@@ -106,7 +156,10 @@ internal sealed class Settings
                 return found;
             }
 
-            if (setting.Group != SettingGroup.Single && SettingCatalog.All.Any(other => other.Group == setting.Group && file.Values.ContainsKey(other.Key)))
+            if (
+                setting.Group != SettingGroup.Single
+                && SettingCatalog.All.Any(other => other.Group == setting.Group && file.Values.ContainsKey(other.Key))
+            )
             {
                 return null;
             }
@@ -115,7 +168,11 @@ internal sealed class Settings
         return null;
     }
 
-    private static Dictionary<string, FoundSetting>? Find(ImmutableArray<ConfigFile> files, FoundSetting named, bool isExpected)
+    private static Dictionary<string, FoundSetting>? Find(
+        ImmutableArray<ConfigFile> files,
+        FoundSetting named,
+        bool isExpected
+    )
     {
         foreach (ConfigFile file in files)
         {
@@ -131,19 +188,29 @@ internal sealed class Settings
         }
 
         string[] known = [.. files.SelectMany(static file => file.Contexts.Keys).Order(StringComparer.Ordinal)];
-        throw new FailureException(new Failure(FailureCode.Usage, $"{named.Source}: there is no context '{named.Value}'")
-        {
-            Facts = [known.Length > 0 ? $"contexts: {string.Join(", ", known)}" : "there is none yet"],
-            Hints = [$"graft config set-context {named.Value} -c HOST:PORT"],
-        });
+        throw new FailureException(
+            new Failure(FailureCode.Usage, $"{named.Source}: there is no context '{named.Value}'")
+            {
+                Facts = [known.Length > 0 ? $"contexts: {string.Join(", ", known)}" : "there is none yet"],
+                Hints = [$"graft config set-context {named.Value} -c HOST:PORT"],
+            }
+        );
     }
 
     // An address that the context doesn't list may still belong to the same cluster. In that case, the user must also
     // pass --context.
     private bool IsElsewhere(Dictionary<string, FoundSetting> context, IReadOnlyCollection<string> flagCluster)
     {
-        string[] named = flagCluster.Count > 0 ? [.. flagCluster] : OfEnvironment(SettingCatalog.Cluster) is { } variable ? [variable.Value] : [];
-        string[] known = context.TryGetValue(SettingCatalog.Cluster.Key, out FoundSetting cluster) ? cluster.Value.Split(',', StringSplitOptions.TrimEntries) : [];
-        return named.SelectMany(static each => each.Split(',', StringSplitOptions.TrimEntries)).Except(known, StringComparer.OrdinalIgnoreCase).Any();
+        string[] named =
+            flagCluster.Count > 0 ? [.. flagCluster]
+            : OfEnvironment(SettingCatalog.Cluster) is { } variable ? [variable.Value]
+            : [];
+        string[] known = context.TryGetValue(SettingCatalog.Cluster.Key, out FoundSetting cluster)
+            ? cluster.Value.Split(',', StringSplitOptions.TrimEntries)
+            : [];
+        return named
+            .SelectMany(static each => each.Split(',', StringSplitOptions.TrimEntries))
+            .Except(known, StringComparer.OrdinalIgnoreCase)
+            .Any();
     }
 }

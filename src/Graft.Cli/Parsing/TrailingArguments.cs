@@ -9,10 +9,13 @@ internal static class TrailingArguments
     private const string Mark = "--";
 
     /// <summary>Creates an argument that captures all words, including those before the <c>--</c>.</summary>
-    internal static Argument<string[]> NewArgument(string description) => new("command")
-    {
-        Description = description, Arity = ArgumentArity.ZeroOrMore, HelpName = "-- program",
-    };
+    internal static Argument<string[]> NewArgument(string description) =>
+        new("command")
+        {
+            Description = description,
+            Arity = ArgumentArity.ZeroOrMore,
+            HelpName = "-- program",
+        };
 
     /// <summary>Splits the words at the <c>--</c>.</summary>
     /// <param name="typed">The parsed command line.</param>

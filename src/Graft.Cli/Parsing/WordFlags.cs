@@ -29,12 +29,18 @@ internal static class WordFlags
         {
             string flag = typed[i].Split('=', ':')[0];
             string word = flag.TrimStart('-');
-            if (word.Length < 2 || !ParseFailure.LooksLikeFlag(typed[i]) || known.Contains(flag) || (i > 0 && options.Any(option => IsValue(option, typed[i - 1]))))
+            if (
+                word.Length < 2
+                || !ParseFailure.LooksLikeFlag(typed[i])
+                || known.Contains(flag)
+                || (i > 0 && options.Any(option => IsValue(option, typed[i - 1])))
+            )
             {
                 continue;
             }
 
-            string? fact = isStart && RqliteFlags.All.TryGetValue(word, out string? here) ? $"rqlite's {flag} is here: {here}"
+            string? fact =
+                isStart && RqliteFlags.All.TryGetValue(word, out string? here) ? $"rqlite's {flag} is here: {here}"
                 : flag.StartsWith("--", StringComparison.Ordinal) ? null
                 : known.Contains($"--{word}") ? $"it has two hyphens: --{word}"
                 : flag.StartsWith(Help, StringComparison.Ordinal) ? "a flag of more than one letter has two hyphens"
@@ -47,15 +53,20 @@ internal static class WordFlags
             }
         }
 
-        return first is null ? null : new Failure(FailureCode.Usage, $"'{first}' is no flag of {ParseFailure.PathOf(parsed.CommandResult)}")
-        {
-            Facts = [.. facts],
-            Hints = [isOfRqlite ? "graft help from-rqlite" : ParseFailure.HelpOn(parsed.CommandResult)],
-        };
+        return first is null
+            ? null
+            : new Failure(FailureCode.Usage, $"'{first}' is no flag of {ParseFailure.PathOf(parsed.CommandResult)}")
+            {
+                Facts = [.. facts],
+                Hints = [isOfRqlite ? "graft help from-rqlite" : ParseFailure.HelpOn(parsed.CommandResult)],
+            };
     }
 
     private static IEnumerable<Option> OptionsOf(CommandResult result) =>
-        result.Parent is CommandResult parent ? result.Command.Options.Concat(OptionsOf(parent)) : result.Command.Options;
+        result.Parent is CommandResult parent
+            ? result.Command.Options.Concat(OptionsOf(parent))
+            : result.Command.Options;
 
-    private static bool IsValue(Option option, string before) => option.Arity.MinimumNumberOfValues > 0 && (option.Name == before || option.Aliases.Contains(before));
+    private static bool IsValue(Option option, string before) =>
+        option.Arity.MinimumNumberOfValues > 0 && (option.Name == before || option.Aliases.Contains(before));
 }

@@ -13,8 +13,16 @@ internal static class AnswerText
         var text = new StringBuilder();
         foreach (SqlRows rows in answer.Results.OfType<SqlRows>())
         {
-            text.Append(text.Length > 0 ? "\n" : shape.IsForSheet ? CsvText.SheetMark : "");
-            text.Append(shape.IsCsv ? RowsText.Csv(rows, shape.HasHeader, shape.IsForSheet) : RowsText.Table(rows, shape.HasHeader));
+            text.Append(
+                text.Length > 0 ? "\n"
+                : shape.IsForSheet ? CsvText.SheetMark
+                : ""
+            );
+            text.Append(
+                shape.IsCsv
+                    ? RowsText.Csv(rows, shape.HasHeader, shape.IsForSheet)
+                    : RowsText.Table(rows, shape.HasHeader)
+            );
         }
 
         return text.ToString();
@@ -23,27 +31,28 @@ internal static class AnswerText
     /// <summary>
     /// Formats one JSON document. A single result set is written inline, and anything else as a <c>results</c> array.
     /// </summary>
-    internal static string Json(string kind, SqlAnswer answer, Action<Utf8JsonWriter> writeRest) => JsonText.OfKind(kind, json =>
-    {
-        if (answer.Results is [SqlRows only])
+    internal static string Json(string kind, SqlAnswer answer, Action<Utf8JsonWriter> writeRest) =>
+        JsonText.OfKind(kind, json =>
         {
-            RowsText.WriteJson(json, only);
-        }
-        else
-        {
-            json.WriteStartArray("results");
-            foreach (SqlResult result in answer.Results)
+            if (answer.Results is [SqlRows only])
             {
-                json.WriteStartObject();
-                Write(json, result);
-                json.WriteEndObject();
+                RowsText.WriteJson(json, only);
+            }
+            else
+            {
+                json.WriteStartArray("results");
+                foreach (SqlResult result in answer.Results)
+                {
+                    json.WriteStartObject();
+                    Write(json, result);
+                    json.WriteEndObject();
+                }
+
+                json.WriteEndArray();
             }
 
-            json.WriteEndArray();
-        }
-
-        writeRest(json);
-    });
+            writeRest(json);
+        });
 
     private static void Write(Utf8JsonWriter json, SqlResult result)
     {

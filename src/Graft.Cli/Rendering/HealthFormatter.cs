@@ -18,17 +18,21 @@ internal static class HealthFormatter
         string[] writes =
         [
             leader.Commits is 0 or null ? "no writes in the last minute" : $"writes {Rate(leader)}/s",
-            .. leader.CommitMedian is { } median ? [$"commit p50 {Milliseconds(median)}{(leader.CommitSlow is { } slow ? $", p99 {Milliseconds(slow)}" : "")}"] : Array.Empty<string>(),
+            .. leader.CommitMedian is { } median
+                ?
+                [
+                    $"commit p50 {Milliseconds(median)}{(leader.CommitSlow is { } slow ? $", p99 {Milliseconds(slow)}" : "")}",
+                ]
+                : Array.Empty<string>(),
         ];
         string[] data =
         [
             .. leader.DatabaseBytes is { } database ? [$"database {Words.Bytes(database)}"] : Array.Empty<string>(),
             .. leader.LogBytes is { } log ? [$"log {Words.Bytes(log)}"] : Array.Empty<string>(),
             vitals.BackupAge is { } age ? $"last backup {Durations.Roughly(age)} ago"
-
-                // Each node only knows about the backups that it served itself.
-                : view.Members.All(member => ClusterHealth.IsUp(view, member)) ? "no backup known"
-                : "no backup known to the nodes that answer",
+            // Each node only knows about the backups that it served itself.
+            : view.Members.All(member => ClusterHealth.IsUp(view, member)) ? "no backup known"
+            : "no backup known to the nodes that answer",
             .. leader.Archive.Length > 0 && OfProgram(view, vitals).Length == 0
                 ? [$"archive {Durations.Format(leader.ArchiveBehind ?? default)} behind"]
                 : Array.Empty<string>(),
@@ -36,7 +40,10 @@ internal static class HealthFormatter
             .. leader.DropTableCascade == true ? [$"{DropTableCascade.Key} on"] : Array.Empty<string>(),
         ];
         return $"{string.Join("   ", writes)}\n{string.Join("   ", data)}\n"
-            + OfProgram(view, vitals) + OfProgramFiles(view, vitals) + OfTransactions(view, vitals) + OfCopies(leader);
+            + OfProgram(view, vitals)
+            + OfProgramFiles(view, vitals)
+            + OfTransactions(view, vitals)
+            + OfCopies(leader);
     }
 
     // Each node reports its conflicts in the form "todo 3, person 1".
@@ -53,7 +60,8 @@ internal static class HealthFormatter
             }
         }
 
-        return conflicts.OrderByDescending(static table => table.Value)
+        return conflicts
+            .OrderByDescending(static table => table.Value)
             .Select(static table => $"{table.Key} {table.Value}");
     }
 
@@ -92,20 +100,27 @@ internal static class HealthFormatter
         return with.Length == 0 ? ""
             : with.FirstOrDefault(member => vitals.Find(member.Node)?.IsProgramUp == true) is { } place
                 ? $"program {PlainText.Of(vitals.Find(place.Node)!.Program)} runs on {NodeNames.Name(place)}\n"
-                : "program runs on no machine; graft doctor says why\n";
+            : "program runs on no machine; graft doctor says why\n";
     }
 
-    private static string OfProgramFiles(MembersView view, MemberHealth vitals) => string.Concat(
-        from member in view.Members
-        let count = vitals.Find(member.Node)?.ProgramUnreplicatedFiles ?? 0
-        where count > 0
-        select $"{NodeNames.Name(member)} has {Words.Count(count, "database file")} with data that the cluster "
-            + "may lack; graft doctor says what to do\n");
+    private static string OfProgramFiles(MembersView view, MemberHealth vitals) =>
+        string.Concat(
+            from member in view.Members
+            let count = vitals.Find(member.Node)?.ProgramUnreplicatedFiles ?? 0
+            where count > 0
+            select $"{NodeNames.Name(member)} has {Words.Count(count, "database file")} with data that the cluster "
+                + "may lack; graft doctor says what to do\n"
+        );
 
     // A witness stores no data, so it doesn't count as a copy.
-    private static string OfCopies(NodeVitals leader) => leader.MissingCopies is null or 0 ? ""
-        : leader.IsSingleCopy == true ? "single copy: the newest writes are in full on the leader alone; graft doctor says what that means\n"
-        : string.Create(CultureInfo.InvariantCulture, $"too few copies: the newest writes are in full on {leader.FullCopies} nodes only; graft doctor says what that means\n");
+    private static string OfCopies(NodeVitals leader) =>
+        leader.MissingCopies is null or 0 ? ""
+        : leader.IsSingleCopy == true
+            ? "single copy: the newest writes are in full on the leader alone; graft doctor says what that means\n"
+        : string.Create(
+            CultureInfo.InvariantCulture,
+            $"too few copies: the newest writes are in full on {leader.FullCopies} nodes only; graft doctor says what that means\n"
+        );
 
     /// <summary>Returns advice on urgent problems that shouldn't wait for <c>graft doctor</c>.</summary>
     internal static string Advice(MembersView view, MemberHealth vitals)
@@ -130,8 +145,12 @@ internal static class HealthFormatter
             return $"next: renew the certificate of {NodeNames.Name(expiring)}: {CertificateExpiry.Describe(vitals.Find(expiring.Node)!)}\n";
         }
 
-        MemberView? full = view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.DiskFree is { } free && DiskSpaceCheck.LevelOf(free, 0) == CheckLevel.Fail);
-        return full is null ? "" : $"next: free some space on the disk of {NodeNames.Name(full)}: it refuses writes when that is full\n";
+        MemberView? full = view.Members.FirstOrDefault(member =>
+            vitals.Find(member.Node)?.DiskFree is { } free && DiskSpaceCheck.LevelOf(free, 0) == CheckLevel.Fail
+        );
+        return full is null
+            ? ""
+            : $"next: free some space on the disk of {NodeNames.Name(full)}: it refuses writes when that is full\n";
     }
 
     /// <summary>
@@ -251,9 +270,14 @@ internal static class HealthFormatter
         }
     }
 
-    private static double PerSecond(NodeVitals leader) => leader is { Commits: { } commits, Window: { TotalSeconds: > 0 and var seconds } } ? commits / seconds : 0;
+    private static double PerSecond(NodeVitals leader) =>
+        leader is { Commits: { } commits, Window: { TotalSeconds: > 0 and var seconds } } ? commits / seconds : 0;
 
-    private static string Rate(NodeVitals leader) => PerSecond(leader) is < 9.95 and var few ? Math.Max(0.1, few).ToString("0.#", CultureInfo.InvariantCulture) : Words.Number((long)PerSecond(leader));
+    private static string Rate(NodeVitals leader) =>
+        PerSecond(leader) is < 9.95 and var few
+            ? Math.Max(0.1, few).ToString("0.#", CultureInfo.InvariantCulture)
+            : Words.Number((long)PerSecond(leader));
 
-    private static string Milliseconds(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalMilliseconds:0.0} ms");
+    private static string Milliseconds(TimeSpan time) =>
+        string.Create(CultureInfo.InvariantCulture, $"{time.TotalMilliseconds:0.0} ms");
 }

@@ -10,28 +10,48 @@ internal static class HelpTopics
     private const int ShortMax = 3;
 
     // Alternative topic names, used in error messages or expected by users.
-    private static readonly Dictionary<string, string> Aliases = new(StringComparer.Ordinal) { ["recovery"] = "quorum-loss", ["no-quorum"] = "quorum-loss", ["settings"] = "environment" };
+    private static readonly Dictionary<string, string> Aliases = new(StringComparer.Ordinal)
+    {
+        ["recovery"] = "quorum-loss",
+        ["no-quorum"] = "quorum-loss",
+        ["settings"] = "environment",
+    };
 
     internal static readonly string[] Names =
-        [.. typeof(HelpTopics).Assembly.GetManifestResourceNames()
+    [
+        .. typeof(HelpTopics)
+            .Assembly.GetManifestResourceNames()
             .Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal))
             .Select(static name => name[Prefix.Length..^Ending.Length])
             .Concat(Aliases.Keys)
-            .Order(StringComparer.Ordinal)];
+            .Order(StringComparer.Ordinal),
+    ];
 
-    internal static string? Find(string name) => name == "topics" ? List(Names) : Read(name) is { } page ? MarkdownText.Of(page) : null;
+    internal static string? Find(string name) =>
+        name == "topics" ? List(Names)
+        : Read(name) is { } page ? MarkdownText.Of(page)
+        : null;
 
     /// <summary>Returns the page whose name contains all of the words, or a list if several match.</summary>
     /// <returns>Null if none matches.</returns>
     internal static string? FindNamed(string words)
     {
         string[] wanted = Divide(words);
-        string[] found = wanted is [] or [{ Length: 1 }] ? [] :
-        [
-            .. Names.Except(Aliases.Keys, StringComparer.Ordinal).Where(name => Array.TrueForAll(
-                wanted, word => name.Split('-').Contains(word, StringComparer.OrdinalIgnoreCase))),
-        ];
-        return found.Length > 1 ? List(found) : found.Length == 1 ? Find(found[0]) : null;
+        string[] found = wanted is [] or [{ Length: 1 }]
+            ? []
+            :
+            [
+                .. Names
+                    .Except(Aliases.Keys, StringComparer.Ordinal)
+                    .Where(name =>
+                        Array.TrueForAll(wanted, word =>
+                            name.Split('-').Contains(word, StringComparer.OrdinalIgnoreCase)
+                        )
+                    ),
+            ];
+        return found.Length > 1 ? List(found)
+            : found.Length == 1 ? Find(found[0])
+            : null;
     }
 
     /// <summary>Searches the text of all pages, for users who have an error message but no topic name.</summary>
@@ -40,13 +60,17 @@ internal static class HelpTopics
     internal static string? Search(string words)
     {
         string[] wanted = Divide(words);
-        string[][] places = wanted.Length == 0 ? [] :
-        [
-            .. from name in Names.Except(Aliases.Keys, StringComparer.Ordinal)
-               from heading in HeadingsOver(Read(name)!, wanted)
-               select (string[])[$"  {name}", heading],
-        ];
-        return places.Length == 0 ? null
+        string[][] places =
+            wanted.Length == 0
+                ? []
+                :
+                [
+                    .. from name in Names.Except(Aliases.Keys, StringComparer.Ordinal)
+                    from heading in HeadingsOver(Read(name)!, wanted)
+                    select (string[])[$"  {name}", heading],
+                ];
+        return places.Length == 0
+            ? null
             : $"There is no topic with that name. These have your words, under the heading beside them\n\n{TextTable.Of(["", ""], [false, false], places, hasHeader: false)}\n\"graft help <topic>\" prints one.\n";
     }
 
@@ -68,7 +92,11 @@ internal static class HelpTopics
     private static IEnumerable<string> HeadingsOver(string page, string[] wanted)
     {
         string heading = "";
-        foreach (string paragraph in page.ReplaceLineEndings("\n").Replace("\n|", "\n\n|", StringComparison.Ordinal).Split("\n\n"))
+        foreach (
+            string paragraph in page.ReplaceLineEndings("\n")
+                .Replace("\n|", "\n\n|", StringComparison.Ordinal)
+                .Split("\n\n")
+        )
         {
             if (paragraph.TrimStart().StartsWith('#'))
             {
@@ -106,14 +134,22 @@ internal static class HelpTopics
     }
 
     private static string List(IEnumerable<string> names) =>
-        "Topics\n\n" + TextTable.Of(["", ""], [false, false], names.Select(static name => (string[])[$"  {name}", Title(name)]), hasHeader: false)
+        "Topics\n\n"
+        + TextTable.Of(
+            ["", ""],
+            [false, false],
+            names.Select(static name => (string[])[$"  {name}", Title(name)]),
+            hasHeader: false
+        )
         + "\n\"graft help <topic>\" prints one.\n";
 
     private static string Title(string name) => Read(name)!.Split('\n')[0].TrimStart('#', ' ');
 
     private static string? Read(string name)
     {
-        using Stream? page = typeof(HelpTopics).Assembly.GetManifestResourceStream($"{Prefix}{Aliases.GetValueOrDefault(name, name)}{Ending}");
+        using Stream? page = typeof(HelpTopics).Assembly.GetManifestResourceStream(
+            $"{Prefix}{Aliases.GetValueOrDefault(name, name)}{Ending}"
+        );
         if (page is null)
         {
             return null;

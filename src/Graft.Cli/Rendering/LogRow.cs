@@ -17,43 +17,59 @@ internal sealed record LogRow(ulong Index, ulong Term, string Kind, long Bytes, 
     // The remainder of 80 columns after index, term, kind and size.
     private const int SummaryWidth = 44;
 
-    internal static LogRow Of(StoredEntry entry) => new(
-        entry.Id.Index.Value,
-        entry.Id.Term.Value,
-        entry.Kind.ToString().ToLowerInvariant(),
-        entry.Payload.Length,
-        EntryText.TimeOf(entry.Kind, entry.Payload),
-        EntryText.Describe(entry.Kind, entry.Payload, SqlWire.Describe));
+    internal static LogRow Of(StoredEntry entry) =>
+        new(
+            entry.Id.Index.Value,
+            entry.Id.Term.Value,
+            entry.Kind.ToString().ToLowerInvariant(),
+            entry.Payload.Length,
+            EntryText.TimeOf(entry.Kind, entry.Payload),
+            EntryText.Describe(entry.Kind, entry.Payload, SqlWire.Describe)
+        );
 
     /// <summary>Parses an entry returned by <c>/api/v1/log</c>.</summary>
-    internal static LogRow Of(JsonElement entry) => new(
-        entry.GetProperty("index").GetUInt64(),
-        entry.GetProperty("term").GetUInt64(),
-        entry.GetProperty("kind").GetString()!.ToLowerInvariant(),
-        entry.TryGetProperty("bytes", out JsonElement bytes) ? bytes.GetInt64() : 0,
-        entry.TryGetProperty("time", out JsonElement time) ? time.GetDateTimeOffset() : null,
-        entry.TryGetProperty("text", out JsonElement text) ? text.GetString()! : "");
+    internal static LogRow Of(JsonElement entry) =>
+        new(
+            entry.GetProperty("index").GetUInt64(),
+            entry.GetProperty("term").GetUInt64(),
+            entry.GetProperty("kind").GetString()!.ToLowerInvariant(),
+            entry.TryGetProperty("bytes", out JsonElement bytes) ? bytes.GetInt64() : 0,
+            entry.TryGetProperty("time", out JsonElement time) ? time.GetDateTimeOffset() : null,
+            entry.TryGetProperty("text", out JsonElement text) ? text.GetString()! : ""
+        );
 
     internal bool Has(string? text) => text is null || Text.Contains(text, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Formats entries as a table.</summary>
-    internal static string Table(Invocation run, IEnumerable<LogRow> entries) => run.Shape.Of(
-        [">index", ">term", "kind", ">bytes", "summary"],
-        entries.Select(entry => (IReadOnlyList<string>)
-        [
-            Words.Number(entry.Index), entry.Term.ToString(CultureInfo.InvariantCulture), entry.Kind, Words.Number(entry.Bytes), run.Format == OutputFormat.Table ? entry.Short : entry.Text,
-        ]));
+    internal static string Table(Invocation run, IEnumerable<LogRow> entries) =>
+        run.Shape.Of(
+            [">index", ">term", "kind", ">bytes", "summary"],
+            entries.Select(entry =>
+                (IReadOnlyList<string>)
+                    [
+                        Words.Number(entry.Index),
+                        entry.Term.ToString(CultureInfo.InvariantCulture),
+                        entry.Kind,
+                        Words.Number(entry.Bytes),
+                        run.Format == OutputFormat.Table ? entry.Short : entry.Text,
+                    ]
+            )
+        );
 
     /// <summary>Formats the entry as one line of a stream.</summary>
-    internal string Line(bool isJson) => isJson
-        ? JsonText.OfKind("LogEntry", WriteFields)
-        : string.Create(CultureInfo.InvariantCulture, $"{Words.Number(Index),10}  {Term,4}  {Kind,-10}  {Short}").TrimEnd() + "\n";
+    internal string Line(bool isJson) =>
+        isJson
+            ? JsonText.OfKind("LogEntry", WriteFields)
+            : string.Create(CultureInfo.InvariantCulture, $"{Words.Number(Index), 10}  {Term, 4}  {Kind, -10}  {Short}")
+                .TrimEnd() + "\n";
 
     /// <summary>Formats the entry in full.</summary>
     internal string Whole(bool isJson)
     {
         string time = Time?.ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture) ?? "-";
-        return isJson ? Line(isJson) : $"index  {Words.Number(Index)}\nterm   {Term}\nkind   {Kind}\ntime   {time}\nbytes  {Words.Number(Bytes)}\n\n{TextTable.Clean(Text).Replace("\\n", "\n", StringComparison.Ordinal)}\n";
+        return isJson
+            ? Line(isJson)
+            : $"index  {Words.Number(Index)}\nterm   {Term}\nkind   {Kind}\ntime   {time}\nbytes  {Words.Number(Bytes)}\n\n{TextTable.Clean(Text).Replace("\\n", "\n", StringComparison.Ordinal)}\n";
     }
 
     internal void WriteJson(Utf8JsonWriter json)
@@ -69,7 +85,9 @@ internal sealed record LogRow(ulong Index, ulong Term, string Kind, long Bytes, 
         get
         {
             string text = string.Join(' ', Text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
-            return text.Length <= SummaryWidth ? TextTable.Clean(text) : $"{TextTable.Clean(text[..(SummaryWidth - 4)])} ...";
+            return text.Length <= SummaryWidth
+                ? TextTable.Clean(text)
+                : $"{TextTable.Clean(text[..(SummaryWidth - 4)])} ...";
         }
     }
 

@@ -18,7 +18,7 @@ internal static partial class MarkdownText
     {
         var text = new StringBuilder();
         string[] lines = page.ReplaceLineEndings("\n").Split('\n');
-        for (int at = 0; at < lines.Length;)
+        for (int at = 0; at < lines.Length; )
         {
             string line = lines[at].TrimStart();
             int margin = Indent + lines[at].Length - line.Length;
@@ -29,7 +29,9 @@ internal static partial class MarkdownText
             }
             else if (line.StartsWith("```", StringComparison.Ordinal))
             {
-                int end = Array.FindIndex(lines, at + 1, static each => each.TrimStart().StartsWith("```", StringComparison.Ordinal));
+                int end = Array.FindIndex(lines, at + 1, static each =>
+                    each.TrimStart().StartsWith("```", StringComparison.Ordinal)
+                );
                 Block(text, lines[(at + 1)..end].Select(each => new string(' ', Indent * 2) + each));
                 at = end + 1;
             }
@@ -41,7 +43,10 @@ internal static partial class MarkdownText
             else if (line[0] == '|')
             {
                 int end = at + lines[at..].TakeWhile(static each => each.TrimStart().StartsWith('|')).Count();
-                Block(text, Table([.. lines[at..end].Where(static each => !Rule().IsMatch(each)).Select(Cells)], margin));
+                Block(
+                    text,
+                    Table([.. lines[at..end].Where(static each => !Rule().IsMatch(each)).Select(Cells)], margin)
+                );
                 at = end;
             }
             else
@@ -54,10 +59,18 @@ internal static partial class MarkdownText
                     end++;
                 }
 
-                string paragraph = Plain(string.Join(' ', lines[at..end].Select(static each => each.Trim()))[mark.Length..]);
+                string paragraph = Plain(
+                    string.Join(' ', lines[at..end].Select(static each => each.Trim()))[mark.Length..]
+                );
                 string hang = new(' ', margin + mark.Length);
                 bool isInList = mark.Length > 0 && at > 0 && lines[at - 1].Length > 0 && text.Length > 0;
-                Block(text, Words.Wrap(paragraph, Width - hang.Length).Select((each, i) => (i == 0 ? hang[mark.Length..] + mark : hang) + each), isInList);
+                Block(
+                    text,
+                    Words
+                        .Wrap(paragraph, Width - hang.Length)
+                        .Select((each, i) => (i == 0 ? hang[mark.Length..] + mark : hang) + each),
+                    isInList
+                );
                 at = end;
             }
         }
@@ -68,7 +81,10 @@ internal static partial class MarkdownText
     private static bool IsText(string line)
     {
         string start = line.TrimStart();
-        return start.Length > 0 && start[0] is not ('#' or '|' or '!') && !start.StartsWith("```", StringComparison.Ordinal) && !Item().IsMatch(start);
+        return start.Length > 0
+            && start[0] is not ('#' or '|' or '!')
+            && !start.StartsWith("```", StringComparison.Ordinal)
+            && !Item().IsMatch(start);
     }
 
     private static void Block(StringBuilder text, IEnumerable<string> lines, bool isTight = false)
@@ -90,9 +106,13 @@ internal static partial class MarkdownText
         // If the last column is too narrow, print each row as a paragraph, with its last cell below, prefixed by the
         // column heading.
         string heading = isNarrow && rows[0][last].Length > 0 ? $"{rows[0][last]}: " : "";
-        foreach (string[] row in rows.Skip(isNarrow ? 1 : 0).Where(static row => row.Any(static cell => cell.Length > 0)))
+        foreach (
+            string[] row in rows.Skip(isNarrow ? 1 : 0).Where(static row => row.Any(static cell => cell.Length > 0))
+        )
         {
-            string head = new string(' ', margin) + string.Concat(row[..last].Select((cell, column) => cell.PadRight(widths[column] + 2)));
+            string head =
+                new string(' ', margin)
+                + string.Concat(row[..last].Select((cell, column) => cell.PadRight(widths[column] + 2)));
             if (isNarrow)
             {
                 head = new string(' ', margin);
@@ -114,7 +134,8 @@ internal static partial class MarkdownText
         }
     }
 
-    private static string[] Cells(string row) => [.. row.Trim().Trim('|').Split('|').Select(static cell => Plain(cell.Trim()))];
+    private static string[] Cells(string row) =>
+        [.. row.Trim().Trim('|').Split('|').Select(static cell => Plain(cell.Trim()))];
 
     private static string Plain(string text) => Marks().Replace(Link().Replace(text, Describe), "${text}");
 
@@ -130,10 +151,18 @@ internal static partial class MarkdownText
     [GeneratedRegex(@"^\s*\|[-:| ]+\|$", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
     private static partial Regex Rule();
 
-    [GeneratedRegex(@"\[(?<text>[^\]]+)\]\((?<target>[^)]+)\)", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(
+        @"\[(?<text>[^\]]+)\]\((?<target>[^)]+)\)",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex Link();
 
     // Matches code, bold and italic. An asterisk between spaces is literal.
-    [GeneratedRegex(@"`(?<text>[^`]+)`|\*\*(?<text>[^*]+)\*\*|\*(?<text>[^* ][^*]*)\*", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(
+        @"`(?<text>[^`]+)`|\*\*(?<text>[^*]+)\*\*|\*(?<text>[^* ][^*]*)\*",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex Marks();
 }

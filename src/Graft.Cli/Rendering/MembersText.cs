@@ -7,19 +7,44 @@ namespace Graft.Cli;
 /// <summary>Formats the leader's view of a cluster's members.</summary>
 internal static class MembersText
 {
-    private static readonly string[] Header = ["node", "role", "?voter", "address", ">index", ">trails by", "?>seen", "+id", "+phase"];
+    private static readonly string[] Header =
+    [
+        "node",
+        "role",
+        "?voter",
+        "address",
+        ">index",
+        ">trails by",
+        "?>seen",
+        "+id",
+        "+phase",
+    ];
     private static readonly string[] HeaderWithVitals = [.. Header[..7], "?>disk free", .. Header[7..], "+version"];
 
-    internal static string Table(MembersView view, TableFormat shape) => shape.Of(Header, NodeNames.InOrder(view.Members).Select(member => Row(view, member, shape.IsCsv)));
+    internal static string Table(MembersView view, TableFormat shape) =>
+        shape.Of(Header, NodeNames.InOrder(view.Members).Select(member => Row(view, member, shape.IsCsv)));
 
     /// <summary>Formats the member table, including each member's own health report.</summary>
-    internal static string Table(MembersView view, MemberHealth vitals, TableFormat shape) => vitals.All.Count == 0 ? Table(view, shape)
-        : shape.Of(HeaderWithVitals, NodeNames.InOrder(view.Members).Select(member =>
-        {
-            IReadOnlyList<string> row = Row(view, member, shape.IsCsv);
-            NodeVitals? own = vitals.Find(member.Node);
-            return (IReadOnlyList<string>)[.. row.Take(7), own?.DiskFree is { } free ? Words.Bytes(free) : "-", .. row.Skip(7), own?.Version ?? "-"];
-        }));
+    internal static string Table(MembersView view, MemberHealth vitals, TableFormat shape) =>
+        vitals.All.Count == 0
+            ? Table(view, shape)
+            : shape.Of(
+                HeaderWithVitals,
+                NodeNames
+                    .InOrder(view.Members)
+                    .Select(member =>
+                    {
+                        IReadOnlyList<string> row = Row(view, member, shape.IsCsv);
+                        NodeVitals? own = vitals.Find(member.Node);
+                        return (IReadOnlyList<string>)
+                            [
+                                .. row.Take(7),
+                                own?.DiskFree is { } free ? Words.Bytes(free) : "-",
+                                .. row.Skip(7),
+                                own?.Version ?? "-",
+                            ];
+                    })
+            );
 
     internal static void WriteJson(Utf8JsonWriter json, MembersView view, MemberHealth? vitals = null)
     {
@@ -67,7 +92,9 @@ internal static class MembersText
             member.Address.Length > 0 ? member.Address : "-",
             isKnown ? Words.Number(member.Match.Value) : "-",
             isKnown && member.Node != view.Leader ? Words.Number(member.Lag) : "-",
-            isCsv || member.Node == view.Leader || member.IsReachable ? seen : isKnown ? $"down {seen}" : "down",
+            isCsv || member.Node == view.Leader || member.IsReachable ? seen
+            : isKnown ? $"down {seen}"
+            : "down",
             member.Node.ToString(),
             member.Phase.ToString().ToLowerInvariant(),
         ];

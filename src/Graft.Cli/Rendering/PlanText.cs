@@ -13,7 +13,12 @@ internal static class PlanText
     /// complete.
     /// </summary>
     internal static bool NeedsConfirmation(MembersPlan plan) =>
-        plan.Warnings.Any(warning => warning.Kind is PlanWarningKind.QuorumUnreachable or PlanWarningKind.NoVoterToSpare or PlanWarningKind.VoterUnreachable)
+        plan.Warnings.Any(warning =>
+            warning.Kind
+                is PlanWarningKind.QuorumUnreachable
+                    or PlanWarningKind.NoVoterToSpare
+                    or PlanWarningKind.VoterUnreachable
+        )
         || plan.QuorumAfter.Tolerance < Math.Min(1, plan.QuorumNow.Tolerance);
 
     /// <param name="what">A description of the change.</param>
@@ -21,17 +26,22 @@ internal static class PlanText
     internal static string ForPeople(string what, MembersPlan plan)
     {
         var text = new StringBuilder($"plan: {what}\n");
-        text.Append(TextTable.Of(
-            ["  ", ">now", ">after"],
-            [
-                Row("  voters", plan.QuorumNow.Voters, plan.QuorumAfter.Voters),
-                Row("  quorum", plan.QuorumNow.Size, plan.QuorumAfter.Size),
-                Row("  can lose", plan.QuorumNow.Tolerance, plan.QuorumAfter.Tolerance),
-            ]));
+        text.Append(
+            TextTable.Of(
+                ["  ", ">now", ">after"],
+                [
+                    Row("  voters", plan.QuorumNow.Voters, plan.QuorumAfter.Voters),
+                    Row("  quorum", plan.QuorumNow.Size, plan.QuorumAfter.Size),
+                    Row("  can lose", plan.QuorumNow.Tolerance, plan.QuorumAfter.Tolerance),
+                ]
+            )
+        );
         if (plan.Successor is { } successor)
         {
             MemberView? next = plan.Now.Find(successor);
-            text.Append($"  {(next is null ? successor.ToString() : NodeNames.Name(next))} takes over as leader first\n");
+            text.Append(
+                $"  {(next is null ? successor.ToString() : NodeNames.Name(next))} takes over as leader first\n"
+            );
         }
 
         foreach (PlanWarning warning in plan.Warnings)
@@ -75,5 +85,6 @@ internal static class PlanText
         }
     }
 
-    private static string[] Row(string name, int now, int after) => [name, Words.Number((long)now), Words.Number((long)after)];
+    private static string[] Row(string name, int now, int after) =>
+        [name, Words.Number((long)now), Words.Number((long)after)];
 }

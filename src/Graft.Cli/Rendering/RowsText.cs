@@ -10,7 +10,12 @@ internal static class RowsText
     internal static string Table(SqlRows rows, bool hasHeader, string nullText = "NULL")
     {
         bool[] isNumber = [.. rows.Columns.Select((_, column) => IsNumber(rows, column))];
-        return TextTable.Of([.. rows.Columns.Select(column => column.Name)], isNumber, Cells(rows, nullText), hasHeader);
+        return TextTable.Of(
+            [.. rows.Columns.Select(column => column.Name)],
+            isNumber,
+            Cells(rows, nullText),
+            hasHeader
+        );
     }
 
     internal static string Csv(SqlRows rows, bool hasHeader, bool isForSheet)
@@ -18,7 +23,8 @@ internal static class RowsText
         var text = new StringBuilder();
         if (hasHeader)
         {
-            text.AppendJoin(',', rows.Columns.Select(column => ValueText.CsvField(column.Name, isForSheet))).Append("\r\n");
+            text.AppendJoin(',', rows.Columns.Select(column => ValueText.CsvField(column.Name, isForSheet)))
+                .Append("\r\n");
         }
 
         for (int row = 0; row < rows.Count; row++)

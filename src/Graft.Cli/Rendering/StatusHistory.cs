@@ -22,7 +22,10 @@ internal sealed class StatusHistory
     private (DateTimeOffset At, ulong Index)? _last;
     private MembersView? _view;
 
-    internal StatusHistory() => _leaders = new ClusterChanges(node => _view?.Find(node) is { } member ? NodeNames.Name(member) : node.ToString());
+    internal StatusHistory() =>
+        _leaders = new ClusterChanges(node =>
+            _view?.Find(node) is { } member ? NodeNames.Name(member) : node.ToString()
+        );
 
     /// <param name="now">The time of the poll.</param>
     /// <param name="view">The leader's response, or null if no leader responded.</param>
@@ -38,7 +41,11 @@ internal sealed class StatusHistory
         ulong index = view?.Last.Value ?? 0;
         if (_last is { } last && now > last.At)
         {
-            Keep(_rates, view is null || index < last.Index ? 0 : (index - last.Index) / (now - last.At).TotalSeconds, Length);
+            Keep(
+                _rates,
+                view is null || index < last.Index ? 0 : (index - last.Index) / (now - last.At).TotalSeconds,
+                Length
+            );
             Keep(_lags, view is null ? 0 : view.Members.Max(static member => (double)member.Lag), Length);
         }
 
@@ -50,17 +57,26 @@ internal sealed class StatusHistory
         var text = new StringBuilder();
         if (_rates.Count > 0)
         {
-            text.Append(CultureInfo.InvariantCulture, $"\nentries/s {_rates[^1],7:N0}  {Line(_rates)}\ntrails by {_lags[^1],7:N0}  {Line(_lags)}\n");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"\nentries/s {_rates[^1], 7:N0}  {Line(_rates)}\ntrails by {_lags[^1], 7:N0}  {Line(_lags)}\n"
+            );
         }
 
-        return text.Append(_events.Count > 0 ? "\n" : "").AppendJoin("", _events.Select(static line => $"{line}\n")).ToString();
+        return text.Append(_events.Count > 0 ? "\n" : "")
+            .AppendJoin("", _events.Select(static line => $"{line}\n"))
+            .ToString();
     }
 
     /// <summary>Renders a sparkline, with a denser character for each higher value.</summary>
     internal static string Line(IReadOnlyCollection<double> figures)
     {
         double most = figures.Max();
-        return string.Concat(figures.Select(figure => Levels[figure <= 0 ? 0 : Math.Max(1, (int)Math.Ceiling(figure / most * (Levels.Length - 1)))]));
+        return string.Concat(
+            figures.Select(figure =>
+                Levels[figure <= 0 ? 0 : Math.Max(1, (int)Math.Ceiling(figure / most * (Levels.Length - 1)))]
+            )
+        );
     }
 
     private static void Keep<T>(List<T> all, T one, int most)

@@ -11,11 +11,19 @@ namespace Graft.Cli;
 /// </summary>
 internal static class StatusText
 {
-    internal static string ForPeople(ClusterId cluster, MembersView view, MemberHealth vitals, TableFormat shape, string again = "")
+    internal static string ForPeople(
+        ClusterId cluster,
+        MembersView view,
+        MemberHealth vitals,
+        TableFormat shape,
+        string again = ""
+    )
     {
         string changing = view.IsChanging ? "a change of members is under way\n" : "";
-        string places = $"term {view.Term.Value}   index {Words.Number(view.Last.Value)}   members since index {Words.Number(view.Index.Value)}\n";
-        string advice = HealthFormatter.AddressConflict(view, vitals) is { Length: > 0 } conflict ? conflict
+        string places =
+            $"term {view.Term.Value}   index {Words.Number(view.Last.Value)}   members since index {Words.Number(view.Index.Value)}\n";
+        string advice =
+            HealthFormatter.AddressConflict(view, vitals) is { Length: > 0 } conflict ? conflict
             : HealthFormatter.OtherCluster(view, vitals) is { Length: > 0 } other ? other
             : Advice(view, again) is { Length: > 0 } down ? down
             : HealthFormatter.Advice(view, vitals);
@@ -29,15 +37,18 @@ internal static class StatusText
     {
         string table = shape.Of(
             ["node", "role", "address", ">term", ">applied", "answers"],
-            view.Members.Select(static row => (IReadOnlyList<string>)
-            [
-                row.Name.Length > 0 ? row.Name : row.Member.Id.ToString(),
-                NodeNames.RoleOf(row.Member, null) == "follower" ? "voter" : NodeNames.RoleOf(row.Member, null),
-                row.Address.Length > 0 ? row.Address : "-",
-                row.Answer is { } answer ? Words.Number(answer.Term.Value) : "-",
-                row.Answer is { } own ? Words.Number(own.Applied.Value) : "-",
-                row.Answer is null ? "no" : "yes",
-            ]));
+            view.Members.Select(static row =>
+                (IReadOnlyList<string>)
+                    [
+                        row.Name.Length > 0 ? row.Name : row.Member.Id.ToString(),
+                        NodeNames.RoleOf(row.Member, null) == "follower" ? "voter" : NodeNames.RoleOf(row.Member, null),
+                        row.Address.Length > 0 ? row.Address : "-",
+                        row.Answer is { } answer ? Words.Number(answer.Term.Value) : "-",
+                        row.Answer is { } own ? Words.Number(own.Applied.Value) : "-",
+                        row.Answer is null ? "no" : "yes",
+                    ]
+            )
+        );
         return $"{cluster}  {ClusterHealth.Of(view)}\n\n{table}\nwrites are refused; stale reads work: graft query --consistency stale{again} \"...\"\n{Advice(view, again)}";
     }
 
@@ -48,53 +59,58 @@ internal static class StatusText
         ulong lag = view.Members.Length == 0 ? 0 : view.Members.Max(member => member.Lag);
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {health.Word.Replace(' ', '-')} leader={Leader(view)} term={view.Term.Value} index={view.Last.Value} tolerance={health.CanLose} maxlag={lag}");
+            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {health.Word.Replace(' ', '-')} leader={Leader(view)} term={view.Term.Value} index={view.Last.Value} tolerance={health.CanLose} maxlag={lag}"
+        );
     }
 
-    internal static string Line(DateTimeOffset now, LeaderlessView view) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {ClusterHealth.Of(view).Word.Replace(' ', '-')} leader=- term={view.Seen.Term.Value} index={view.Seen.Applied.Value} tolerance=0");
+    internal static string Line(DateTimeOffset now, LeaderlessView view) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {ClusterHealth.Of(view).Word.Replace(' ', '-')} leader=- term={view.Seen.Term.Value} index={view.Seen.Applied.Value} tolerance=0"
+        );
 
-    internal static string Check(ClusterHealth health) => health.IsHealthy
-        ? $"OK {Detail(health)}"
-        : $"{(health.Word == "DEGRADED" ? "WARNING" : "CRITICAL")} {Key(health)}: {Detail(health)}{(health.Troubled > 0 ? " (graft doctor says which)" : "")}";
+    internal static string Check(ClusterHealth health) =>
+        health.IsHealthy
+            ? $"OK {Detail(health)}"
+            : $"{(health.Word == "DEGRADED" ? "WARNING" : "CRITICAL")} {Key(health)}: {Detail(health)}{(health.Troubled > 0 ? " (graft doctor says which)" : "")}";
 
-    internal static string Json(ClusterId cluster, MembersView view, MemberHealth vitals) => JsonText.OfKind("ClusterStatus", json =>
-    {
-        ClusterHealth health = ClusterHealth.Of(view, vitals);
-        json.WriteString("cluster", cluster.ToString());
-        WriteHealth(json, health);
-        json.WriteNumber("canLose", health.CanLose);
-        HealthFormatter.WriteJson(json, view, vitals);
-        MembersText.WriteJson(json, view, vitals);
-    });
+    internal static string Json(ClusterId cluster, MembersView view, MemberHealth vitals) =>
+        JsonText.OfKind("ClusterStatus", json =>
+        {
+            ClusterHealth health = ClusterHealth.Of(view, vitals);
+            json.WriteString("cluster", cluster.ToString());
+            WriteHealth(json, health);
+            json.WriteNumber("canLose", health.CanLose);
+            HealthFormatter.WriteJson(json, view, vitals);
+            MembersText.WriteJson(json, view, vitals);
+        });
 
     internal static string Json(ClusterId cluster, LeaderlessView view) => JsonText.OfKind("ClusterStatus", json =>
-    {
-        json.WriteString("cluster", cluster.ToString());
-        WriteHealth(json, ClusterHealth.Of(view));
-        json.WriteNumber("term", view.Seen.Term.Value);
-        json.WriteNumber("applied", view.Seen.Applied.Value);
-        json.WriteStartArray("members");
-        foreach (LeaderlessView.Row row in view.Members)
         {
-            json.WriteStartObject();
-            json.WriteString("id", row.Member.Id.ToString());
-            json.WriteString("name", row.Name);
-            json.WriteString("address", row.Address);
-            json.WriteBoolean("voter", row.Member.IsVoter);
-            json.WriteBoolean("reachable", row.Answer is not null);
-            if (row.Answer is { } answer)
+            json.WriteString("cluster", cluster.ToString());
+            WriteHealth(json, ClusterHealth.Of(view));
+            json.WriteNumber("term", view.Seen.Term.Value);
+            json.WriteNumber("applied", view.Seen.Applied.Value);
+            json.WriteStartArray("members");
+            foreach (LeaderlessView.Row row in view.Members)
             {
-                json.WriteNumber("term", answer.Term.Value);
-                json.WriteNumber("applied", answer.Applied.Value);
+                json.WriteStartObject();
+                json.WriteString("id", row.Member.Id.ToString());
+                json.WriteString("name", row.Name);
+                json.WriteString("address", row.Address);
+                json.WriteBoolean("voter", row.Member.IsVoter);
+                json.WriteBoolean("reachable", row.Answer is not null);
+                if (row.Answer is { } answer)
+                {
+                    json.WriteNumber("term", answer.Term.Value);
+                    json.WriteNumber("applied", answer.Applied.Value);
+                }
+
+                json.WriteEndObject();
             }
 
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    });
+            json.WriteEndArray();
+        });
 
     private static void WriteHealth(Utf8JsonWriter json, ClusterHealth health)
     {
@@ -110,7 +126,8 @@ internal static class StatusText
     private static string Detail(ClusterHealth health) =>
         $"{health.Up}/{Words.Count(health.Voters, "voter")} up, {(health.IsHealthy ? $"can lose {health.CanLose}" : $"{health.Needed} needed")}{health.Trouble}";
 
-    private static string Leader(MembersView view) => view.Find(view.Leader) is { } leader ? NodeNames.Name(leader) : view.Leader.ToString();
+    private static string Leader(MembersView view) =>
+        view.Find(view.Leader) is { } leader ? NodeNames.Name(leader) : view.Leader.ToString();
 
     internal static string Advice(MembersView view, string again = "")
     {
@@ -123,8 +140,8 @@ internal static class StatusText
     private static string Advice(LeaderlessView view, string again)
     {
         string[] missing = [.. view.Missing.Select(static row => row.DisplayName)];
-        return missing.Length == 0 ? $"next: they answer, and elect no leader: graft doctor{again}\n"
-
+        return missing.Length == 0
+            ? $"next: they answer, and elect no leader: graft doctor{again}\n"
             // Being unreachable from here says nothing about their data: they may be serving the cluster without the
             // member that we queried.
             : $"next: see whether {string.Join(" and ", missing)} {(missing.Length == 1 ? "runs" : "run")}, also at another address: graft help no-quorum\n";

@@ -6,8 +6,7 @@ namespace Graft.Cli;
 /// <summary>The shell's dot-commands: their names, queries and settings.</summary>
 internal static class DotCommands
 {
-    internal const string Help =
-        """
+    internal const string Help = """
         .tables [PATTERN]     tables and views
         .schema [TABLE]       how they were made
         .indexes [TABLE]      indexes
@@ -66,11 +65,20 @@ internal static class DotCommands
         [".doctor"] = ["doctor"],
     };
 
-    private static readonly Dictionary<string, (Func<ShellSettings, bool> Get, Action<ShellSettings, bool> Set)> Switches = new(StringComparer.Ordinal)
+    private static readonly Dictionary<
+        string,
+        (Func<ShellSettings, bool> Get, Action<ShellSettings, bool> Set)
+    > Switches = new(StringComparer.Ordinal)
     {
-        [".headers"] = (static settings => settings.HasHeaders, static (settings, value) => settings.HasHeaders = value),
+        [".headers"] = (
+            static settings => settings.HasHeaders,
+            static (settings, value) => settings.HasHeaders = value
+        ),
         [".timer"] = (static settings => settings.ShowsTime, static (settings, value) => settings.ShowsTime = value),
-        [".changes"] = (static settings => settings.ShowsChanges, static (settings, value) => settings.ShowsChanges = value),
+        [".changes"] = (
+            static settings => settings.ShowsChanges,
+            static (settings, value) => settings.ShowsChanges = value
+        ),
         [".plan"] = (static settings => settings.ShowsPlan, static (settings, value) => settings.ShowsPlan = value),
         [".echo"] = (static settings => settings.Echoes, static (settings, value) => settings.Echoes = value),
         [".bail"] = (static settings => settings.Bails, static (settings, value) => settings.Bails = value),
@@ -78,21 +86,42 @@ internal static class DotCommands
 
     internal static readonly string[] Names =
     [
-        .. Switches.Keys.Concat(OfGraft.Keys).Concat(
-        [
-            ".consistency", ".edit", ".exit", ".explain", ".help", ".history", ".indexes", ".mode", ".nullvalue", ".once", ".open", ".output", ".params", ".quit",
-            ".read", ".schema", ".shell", ".show", ".tables", ".width",
-        ]).Order(StringComparer.Ordinal),
+        .. Switches
+            .Keys.Concat(OfGraft.Keys)
+            .Concat([
+                ".consistency",
+                ".edit",
+                ".exit",
+                ".explain",
+                ".help",
+                ".history",
+                ".indexes",
+                ".mode",
+                ".nullvalue",
+                ".once",
+                ".open",
+                ".output",
+                ".params",
+                ".quit",
+                ".read",
+                ".schema",
+                ".shell",
+                ".show",
+                ".tables",
+                ".width",
+            ])
+            .Order(StringComparer.Ordinal),
     ];
 
     /// <summary>Returns the completions for a command's argument.</summary>
-    internal static IEnumerable<string> ChoicesOf(string command, ShellNames names) => command switch
-    {
-        ".mode" => Enum.GetNames<ShellMode>().Select(static name => name.ToLowerInvariant()),
-        ".consistency" => ["linearizable", "lease", "stale"],
-        ".tables" or ".schema" or ".indexes" or ".dump" => names.Tables.Keys,
-        _ => Switches.ContainsKey(command) ? ["on", "off"] : [],
-    };
+    internal static IEnumerable<string> ChoicesOf(string command, ShellNames names) =>
+        command switch
+        {
+            ".mode" => Enum.GetNames<ShellMode>().Select(static name => name.ToLowerInvariant()),
+            ".consistency" => ["linearizable", "lease", "stale"],
+            ".tables" or ".schema" or ".indexes" or ".dump" => names.Tables.Keys,
+            _ => Switches.ContainsKey(command) ? ["on", "off"] : [],
+        };
 
     internal static string Tables(string pattern) =>
         $"SELECT type, name FROM sqlite_master WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND name LIKE {Quote(pattern.Length == 0 ? "%" : pattern)} ORDER BY name";
@@ -109,19 +138,21 @@ internal static class DotCommands
     /// </summary>
     /// <param name="words">The dot-command and its arguments.</param>
     internal static string[] ToGraft(string[] words) =>
-    [
-        .. OfGraft[words[0]],
-        .. words is [_, [not '-', ..], ..] ? Array.Empty<string>() : words[0] switch
-        {
-            ".log" => ["inspect"],
-            ".snapshot" => ["now"],
-            ".member" => ["list"],
-            ".stepdown" => ["--step-down"],
-            _ => [],
-        },
-        // In sqlite3, --skip skips lines. In graft import, it skips rows that are already imported.
-        .. words[1..].Select(word => words[0] == ".import" && word == "--skip" ? "--skip-lines" : word),
-    ];
+        [
+            .. OfGraft[words[0]],
+            .. words is [_, [not '-', ..], ..]
+                ? Array.Empty<string>()
+                : words[0] switch
+                {
+                    ".log" => ["inspect"],
+                    ".snapshot" => ["now"],
+                    ".member" => ["list"],
+                    ".stepdown" => ["--step-down"],
+                    _ => [],
+                },
+            // In sqlite3, --skip skips lines. In graft import, it skips rows that are already imported.
+            .. words[1..].Select(word => words[0] == ".import" && word == "--skip" ? "--skip-lines" : word),
+        ];
 
     /// <summary>Changes a setting, or shows its current and allowed values.</summary>
     /// <returns>The text to print.</returns>
@@ -146,7 +177,8 @@ internal static class DotCommands
 
         switch (words[0])
         {
-            case ".mode" when Enum.TryParse(value, ignoreCase: true, out ShellMode mode) && value.All(char.IsAsciiLetter):
+            case ".mode"
+                when Enum.TryParse(value, ignoreCase: true, out ShellMode mode) && value.All(char.IsAsciiLetter):
                 settings.Mode = mode;
                 return "";
             case ".mode":
@@ -169,10 +201,12 @@ internal static class DotCommands
                     + $"{string.Join(", ", Switches.Select(each => $"{each.Key[1..]} {OnOff(each.Value.Get(settings))}"))}\n";
             default:
                 string[] near = Suggestions.For(words[0], Names);
-                throw new FailureException(new Failure(FailureCode.Usage, $"'{words[0]}' is no command of the shell")
-                {
-                    Facts = near.Length > 0 ? [$"did you mean: {string.Join(", ", near)}"] : [".help lists them"],
-                });
+                throw new FailureException(
+                    new Failure(FailureCode.Usage, $"'{words[0]}' is no command of the shell")
+                    {
+                        Facts = near.Length > 0 ? [$"did you mean: {string.Join(", ", near)}"] : [".help lists them"],
+                    }
+                );
         }
     }
 
@@ -189,15 +223,18 @@ internal static class DotCommands
         }
         else
         {
-            return settings.Parameters.Count == 0 ? "none; .params NAME=VALUE sets one\n" : string.Concat(settings.Parameters.Values.Select(static each => $":{each.Name} = {each.Value}\n"));
+            return settings.Parameters.Count == 0
+                ? "none; .params NAME=VALUE sets one\n"
+                : string.Concat(settings.Parameters.Values.Select(static each => $":{each.Name} = {each.Value}\n"));
         }
 
         return "";
     }
 
-    private static int ReadWidth(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int width)
-        ? width
-        : throw Failure.Usage($".width: expected how many places each column has, found '{text}'");
+    private static int ReadWidth(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int width)
+            ? width
+            : throw Failure.Usage($".width: expected how many places each column has, found '{text}'");
 
     private static string OnOff(bool value) => value ? "on" : "off";
 

@@ -114,7 +114,13 @@ internal sealed class EditLine
     }
 
     // Never place the cursor inside a surrogate pair.
-    private int StepBack() => Cursor == 0 ? 0 : Cursor > 1 && char.IsSurrogatePair(_text[Cursor - 2], _text[Cursor - 1]) ? 2 : 1;
+    private int StepBack() =>
+        Cursor == 0 ? 0
+        : Cursor > 1 && char.IsSurrogatePair(_text[Cursor - 2], _text[Cursor - 1]) ? 2
+        : 1;
 
-    private int StepOn() => Cursor == _text.Length ? 0 : Cursor + 1 < _text.Length && char.IsSurrogatePair(_text[Cursor], _text[Cursor + 1]) ? 2 : 1;
+    private int StepOn() =>
+        Cursor == _text.Length ? 0
+        : Cursor + 1 < _text.Length && char.IsSurrogatePair(_text[Cursor], _text[Cursor + 1]) ? 2
+        : 1;
 }

@@ -15,10 +15,13 @@ internal sealed class HistoryFile
     internal static HistoryFile Of(Terminal terminal)
     {
         string? said = terminal.Variable(SettingCatalog.History.Variable);
-        return new HistoryFile(said == Off ? null
+        return new HistoryFile(
+            said == Off ? null
             : said is { Length: > 0 } ? said
-            : ConfigFiles.Below(terminal, "XDG_STATE_HOME", Path.Join(".local", "state")) is { } directory ? Path.Join(directory, "graft", "history")
-            : null);
+            : ConfigFiles.Below(terminal, "XDG_STATE_HOME", Path.Join(".local", "state")) is { } directory
+                ? Path.Join(directory, "graft", "history")
+            : null
+        );
     }
 
     /// <summary>
@@ -28,7 +31,9 @@ internal sealed class HistoryFile
     {
         try
         {
-            return _path is not null && File.Exists(_path) ? [.. File.ReadLines(_path).TakeLast(ShellHistory.EntriesMax).Select(Decode)] : [];
+            return _path is not null && File.Exists(_path)
+                ? [.. File.ReadLines(_path).TakeLast(ShellHistory.EntriesMax).Select(Decode)]
+                : [];
         }
         catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
         {
@@ -44,7 +49,12 @@ internal sealed class HistoryFile
             return;
         }
 
-        var options = new FileStreamOptions { Mode = FileMode.Append, Access = FileAccess.Write, Share = FileShare.ReadWrite };
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.Append,
+            Access = FileAccess.Write,
+            Share = FileShare.ReadWrite,
+        };
         if (!OperatingSystem.IsWindows())
         {
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -62,7 +72,8 @@ internal sealed class HistoryFile
         }
     }
 
-    internal static string Encode(string statement) => statement.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
+    internal static string Encode(string statement) =>
+        statement.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
 
     internal static string Decode(string line)
     {
@@ -70,7 +81,11 @@ internal sealed class HistoryFile
         for (int i = 0; i < line.Length; i++)
         {
             bool isEscaped = line[i] == '\\' && i + 1 < line.Length;
-            text.Append(!isEscaped ? line[i] : line[++i] == 'n' ? '\n' : line[i]);
+            text.Append(
+                !isEscaped ? line[i]
+                : line[++i] == 'n' ? '\n'
+                : line[i]
+            );
         }
 
         return text.ToString();

@@ -15,7 +15,10 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
 
     private readonly ShellHistory _history = new();
     private readonly HistoryFile _file = HistoryFile.Of(run.Terminal);
-    private readonly ShellKeyReader _keys = new(static () => Console.ReadKey(intercept: true), static () => Console.KeyAvailable);
+    private readonly ShellKeyReader _keys = new(
+        static () => Console.ReadKey(intercept: true),
+        static () => Console.KeyAvailable
+    );
     private readonly EditLine _line = new();
     private volatile ShellNames _names = ShellNames.None;
     private string _edited = "";
@@ -95,7 +98,12 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
         try
         {
             await session.ProcessLineAsync(line, Consent, stop.Token);
-            if (line.StartsWith('.') || line.Contains("CREATE", StringComparison.OrdinalIgnoreCase) || line.Contains("ALTER", StringComparison.OrdinalIgnoreCase) || line.Contains("DROP", StringComparison.OrdinalIgnoreCase))
+            if (
+                line.StartsWith('.')
+                || line.Contains("CREATE", StringComparison.OrdinalIgnoreCase)
+                || line.Contains("ALTER", StringComparison.OrdinalIgnoreCase)
+                || line.Contains("DROP", StringComparison.OrdinalIgnoreCase)
+            )
             {
                 // Refresh in the background, so that typing never blocks.
                 _ = RefreshNamesAsync(cancellation);
@@ -122,7 +130,10 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
     // A canceled line is cleared. Returns null when the user quits.
     private string? ReadLine()
     {
-        string prompt = session.IsPending ? More : session.IsInTransaction ? InTransaction : Prompt;
+        string prompt =
+            session.IsPending ? More
+            : session.IsInTransaction ? InTransaction
+            : Prompt;
         _line.Set(_edited);
         _edited = "";
         _history.Rewind();
@@ -175,9 +186,10 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
         var search = new HistorySearch(_history.Entries);
         do
         {
-            run.Terminal.Out.Write(LineView.Draw($"search '{search.Text}': ", search.Found ?? "", (search.Found ?? "").Length, Width()));
-        }
-        while (_keys.Next() is var (key, pasted) && (pasted is not null || search.Apply(key, _line)));
+            run.Terminal.Out.Write(
+                LineView.Draw($"search '{search.Text}': ", search.Found ?? "", (search.Found ?? "").Length, Width())
+            );
+        } while (_keys.Next() is var (key, pasted) && (pasted is not null || search.Apply(key, _line)));
     }
 
     // The edited text is placed on the input line, and runs only when the user presses Enter.
@@ -185,7 +197,8 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
     {
         using var scratch = new ScratchDirectory();
         string path = scratch.PathOf("statement.sql");
-        string editor = Editors.Select(run.Terminal.Variable).FirstOrDefault(static each => !string.IsNullOrEmpty(each)) ?? "vi";
+        string editor = Editors.Select(run.Terminal.Variable).FirstOrDefault(static each => !string.IsNullOrEmpty(each))
+            ?? "vi";
         File.WriteAllText(path, $"{text}\n");
         run.Terminal.Out.Write(ShellKeyReader.DisableBracketedPaste);
         int code = ShellOutput.Run($"{editor} \"{path}\"");
@@ -217,7 +230,8 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
         }
     }
 
-    private void Draw(string prompt) => run.Terminal.Out.Write(LineView.Draw(prompt, _line.Text, _line.Cursor, Width()));
+    private void Draw(string prompt) =>
+        run.Terminal.Out.Write(LineView.Draw(prompt, _line.Text, _line.Cursor, Width()));
 
     private int Width() => run.Terminal.Screen()?.Width ?? 80;
 
@@ -228,7 +242,13 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
         {
             _names = await session.NamesAsync(cancellation);
         }
-        catch (Exception unasked) when (unasked is FailureException or GraftException or Sqlite.SqlFormatException or OperationCanceledException)
+        catch (Exception unasked)
+            when (unasked
+                    is FailureException
+                        or GraftException
+                        or Sqlite.SqlFormatException
+                        or OperationCanceledException
+            )
         {
             _names = ShellNames.None;
         }

@@ -60,5 +60,6 @@ internal sealed class ShellKeyReader(Func<ConsoleKeyInfo> read, Func<bool> isWai
         return (key, text.ToString());
     }
 
-    private static bool EndsWith(StringBuilder text, string end) => text.Length >= end.Length && text.ToString(text.Length - end.Length, end.Length) == end;
+    private static bool EndsWith(StringBuilder text, string end) =>
+        text.Length >= end.Length && text.ToString(text.Length - end.Length, end.Length) == end;
 }

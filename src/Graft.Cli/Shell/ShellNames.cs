@@ -10,7 +10,10 @@ internal sealed record ShellNames(IReadOnlyDictionary<string, string[]> Tables)
     /// </summary>
     internal IEnumerable<string> ColumnsFor(string statement)
     {
-        KeyValuePair<string, string[]>[] named = [.. Tables.Where(table => SqlScript.Words(statement).Contains(table.Key, StringComparer.OrdinalIgnoreCase))];
+        KeyValuePair<string, string[]>[] named =
+        [
+            .. Tables.Where(table => SqlScript.Words(statement).Contains(table.Key, StringComparer.OrdinalIgnoreCase)),
+        ];
         return (named.Length > 0 ? named : [.. Tables]).SelectMany(static table => table.Value);
     }
 }

@@ -40,13 +40,19 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
         _isOnce = isOnce;
         try
         {
-            _redirect = target.Length == 0 || target == "stdout" ? null
+            _redirect =
+                target.Length == 0 || target == "stdout" ? null
                 : target[0] == '|' ? Pipe(target[1..])
                 : new StreamWriter(target) { NewLine = "\n" };
         }
         catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)
         {
-            throw new FailureException(new Failure(FailureCode.Usage, $"'{target}' can't be written") { Facts = [unwritable.Message.TrimEnd('.')] });
+            throw new FailureException(
+                new Failure(FailureCode.Usage, $"'{target}' can't be written")
+                {
+                    Facts = [unwritable.Message.TrimEnd('.')],
+                }
+            );
         }
     }
 
@@ -54,7 +60,14 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
     internal async Task WriteAsync(string text)
     {
         text = _redirect is null && terminal.IsOutputTerminal ? PlainText.Of(text) : text;
-        if (_redirect is null && terminal.IsInputTerminal && !OperatingSystem.IsWindows() && terminal.Screen() is { } screen && IsLarger(text, screen) && PagerOf(terminal) is { Length: > 0 } pager)
+        if (
+            _redirect is null
+            && terminal.IsInputTerminal
+            && !OperatingSystem.IsWindows()
+            && terminal.Screen() is { } screen
+            && IsLarger(text, screen)
+            && PagerOf(terminal) is { Length: > 0 } pager
+        )
         {
             TextWriter page = Pipe(pager);
             await WriteAsync(page, text);
@@ -98,14 +111,28 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
         return lines.Length >= screen.Height || lines.Any(line => CellWidth.Of(line) > screen.Width);
     }
 
-    private static string PagerOf(Terminal terminal) => terminal.Variable(SettingCatalog.Pager.Variable) is { Length: > 0 } ours
-        ? ours == "off" ? "" : ours
-        : terminal.Variable("PAGER") is { Length: > 0 } common ? common : DefaultPager;
+    private static string PagerOf(Terminal terminal) =>
+        terminal.Variable(SettingCatalog.Pager.Variable) is { Length: > 0 } ours
+            ? ours == "off"
+                ? ""
+                : ours
+            : terminal.Variable("PAGER") is { Length: > 0 } common
+                ? common
+                : DefaultPager;
 
     private StreamWriter Pipe(string command) => (_program = Start(command, takesInput: true)).StandardInput;
 
-    private static Process Start(string command, bool takesInput) => Process.Start(
-        new ProcessStartInfo(OperatingSystem.IsWindows() ? "cmd" : "/bin/sh", [OperatingSystem.IsWindows() ? "/c" : "-c", command]) { RedirectStandardInput = takesInput, UseShellExecute = false })!;
+    private static Process Start(string command, bool takesInput) =>
+        Process.Start(
+            new ProcessStartInfo(
+                OperatingSystem.IsWindows() ? "cmd" : "/bin/sh",
+                [OperatingSystem.IsWindows() ? "/c" : "-c", command]
+            )
+            {
+                RedirectStandardInput = takesInput,
+                UseShellExecute = false,
+            }
+        )!;
 
     private async Task CloseAsync()
     {

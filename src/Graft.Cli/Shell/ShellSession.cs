@@ -7,7 +7,12 @@ using Graft.Sqlite;
 namespace Graft.Cli;
 
 /// <summary>Executes the shell's input: SQL statements and dot-commands, in order.</summary>
-internal sealed partial class ShellSession(Invocation run, Connection connection, ShellSettings settings, ShellOutput output) : IAsyncDisposable
+internal sealed partial class ShellSession(
+    Invocation run,
+    Connection connection,
+    ShellSettings settings,
+    ShellOutput output
+) : IAsyncDisposable
 {
     private const int RowsMax = 100_000;
     private const int ScriptDepthMax = 25;
@@ -102,7 +107,9 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
         if (IsInTransaction)
         {
             await _transaction.DisposeAsync();
-            throw new FailureException(new Failure(FailureCode.Sql, "the input ended before COMMIT") { Outcome = Outcome.NotApplied });
+            throw new FailureException(
+                new Failure(FailureCode.Sql, "the input ended before COMMIT") { Outcome = Outcome.NotApplied }
+            );
         }
     }
 
@@ -114,11 +121,29 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
     /// </summary>
     internal async Task<ShellNames> NamesAsync(CancellationToken cancellation)
     {
-        byte[] query = SqlWire.Encode(new SqlQuery([new SqlStatement(
-            "SELECT t.name, c.name FROM sqlite_master AS t, pragma_table_info(t.name) AS c WHERE t.type IN ('table', 'view') AND t.name NOT LIKE '\\_graft\\_%' ESCAPE '\\'")]));
-        SqlAnswer answer = MachineAnswer.OfDatabase((await Connected.Client.QueryAsync(query, ReadConsistency.Local, NamesTimeout, cancellation)).Answer);
-        return new ShellNames(answer.Results.OfType<SqlRows>().SelectMany(static rows => Enumerable.Range(0, rows.Count).Select(row => (Table: rows[row][0].Text, Column: rows[row][1].Text)))
-            .GroupBy(static row => row.Table, StringComparer.Ordinal).ToDictionary(static rows => rows.Key, static rows => rows.Select(static row => row.Column).ToArray(), StringComparer.Ordinal));
+        byte[] query = SqlWire.Encode(
+            new SqlQuery([
+                new SqlStatement(
+                    "SELECT t.name, c.name FROM sqlite_master AS t, pragma_table_info(t.name) AS c WHERE t.type IN ('table', 'view') AND t.name NOT LIKE '\\_graft\\_%' ESCAPE '\\'"
+                ),
+            ])
+        );
+        SqlAnswer answer = MachineAnswer.OfDatabase(
+            (await Connected.Client.QueryAsync(query, ReadConsistency.Local, NamesTimeout, cancellation)).Answer
+        );
+        return new ShellNames(
+            answer
+                .Results.OfType<SqlRows>()
+                .SelectMany(static rows =>
+                    Enumerable.Range(0, rows.Count).Select(row => (Table: rows[row][0].Text, Column: rows[row][1].Text))
+                )
+                .GroupBy(static row => row.Table, StringComparer.Ordinal)
+                .ToDictionary(
+                    static rows => rows.Key,
+                    static rows => rows.Select(static row => row.Column).ToArray(),
+                    StringComparer.Ordinal
+                )
+        );
     }
 
     private async Task RunAsync(string sql, Func<string, bool>? consent, CancellationToken cancellation)
@@ -133,7 +158,11 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
             await output.WriteAsync($"{sql}\n");
         }
 
-        if (consent is not null && SqlScript.ChangesEverything(sql) && !consent($"This {SqlScript.FirstWord(sql)} has no WHERE and would change every row."))
+        if (
+            consent is not null
+            && SqlScript.ChangesEverything(sql)
+            && !consent($"This {SqlScript.FirstWord(sql)} has no WHERE and would change every row.")
+        )
         {
             _run.Inform("not run");
             return;
@@ -207,8 +236,7 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
             throw ShellTransaction.WasRolledBack();
         }
 
-        if (!_transaction.IsOpen
-            && word is "SELECT" or "VALUES" or "EXPLAIN" or "SAVEPOINT" or "RELEASE" or "ROLLBACK")
+        if (!_transaction.IsOpen && word is "SELECT" or "VALUES" or "EXPLAIN" or "SAVEPOINT" or "RELEASE" or "ROLLBACK")
         {
             await OpenTransactionAsync(sql, cancellation);
         }
@@ -219,12 +247,13 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
             await PrintAsync(
                 await Connected.CallAsync(
                     isEnd ? CallKind.Write : CallKind.Read,
-                    (_, cancel) => isEnd
-                        ? _transaction.CommitAsync(cancel)
-                        : _transaction.ExecuteAsync([Statement(sql)], cancel),
-                    cancellation),
+                    (_, cancel) =>
+                        isEnd ? _transaction.CommitAsync(cancel) : _transaction.ExecuteAsync([Statement(sql)], cancel),
+                    cancellation
+                ),
                 sql,
-                isWrite: !isEnd && word is not ("SELECT" or "VALUES" or "EXPLAIN" or "PRAGMA"));
+                isWrite: !isEnd && word is not ("SELECT" or "VALUES" or "EXPLAIN" or "PRAGMA")
+            );
             if (isEnd)
             {
                 await _transaction.DisposeAsync();
@@ -244,7 +273,9 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
 
     // Returns a delegate that lets a dot-command write within the current transaction.
     private async Task<Func<IReadOnlyList<SqlStatement>, CancellationToken, Task<SqlAnswer>>> JoinTransactionAsync(
-        string command, CancellationToken cancellation)
+        string command,
+        CancellationToken cancellation
+    )
     {
         if (_transaction.IsLost)
         {
@@ -262,8 +293,8 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
             ThrowIfInTransaction();
         }
 
-        return (statements, end) => Connected.CallAsync(
-            CallKind.Read, (_, cancel) => _transaction.ExecuteAtomicAsync(statements, cancel), end);
+        return (statements, end) =>
+            Connected.CallAsync(CallKind.Read, (_, cancel) => _transaction.ExecuteAtomicAsync(statements, cancel), end);
     }
 
     private async Task OpenTransactionAsync(string sql, CancellationToken cancellation)
@@ -271,7 +302,8 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
         SqlAnswer? failed = await Connected.CallAsync(
             CallKind.Read,
             (client, cancel) => _transaction.OpenAsync(client, _areKeysOff, Statement, cancel),
-            cancellation);
+            cancellation
+        );
         if (failed is not null)
         {
             await _transaction.DisposeAsync();
@@ -284,8 +316,12 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
         byte[] query = SqlWire.Encode(new SqlQuery([Statement(sql)]) { TimeMax = _run.Timeout, RowsMax = RowsMax });
         return await Connected.CallAsync(
             CallKind.Read,
-            async (client, cancel) => MachineAnswer.OfDatabase((await client.QueryAsync(query, settings.Consistency, default, cancel)).Answer),
-            cancellation);
+            async (client, cancel) =>
+                MachineAnswer.OfDatabase(
+                    (await client.QueryAsync(query, settings.Consistency, default, cancel)).Answer
+                ),
+            cancellation
+        );
     }
 
     private SqlStatement Statement(string sql) => new(sql, [.. settings.Parameters.Values]);
@@ -298,8 +334,11 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
         }
 
         SqlAnswer answer = await QueryAsync(sql, cancellation);
-        if (answer.FirstFailure?.Code == ResultCode.TooBig
-            && settings.Mode is ShellMode.Csv or ShellMode.Sheet && !output.IsPaged)
+        if (
+            answer.FirstFailure?.Code == ResultCode.TooBig
+            && settings.Mode is ShellMode.Csv or ShellMode.Sheet
+            && !output.IsPaged
+        )
         {
             await ExportAsync(sql, cancellation);
             return;
@@ -313,20 +352,24 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
     {
         var query = new SqlQuery([Statement(sql)])
         {
-            TimeMax = _run.LongTimeout, RowsMax = int.MaxValue, AnswerBytesMax = int.MaxValue,
+            TimeMax = _run.LongTimeout,
+            RowsMax = int.MaxValue,
+            AnswerBytesMax = int.MaxValue,
         };
         SqlStream stream = await Connected.CallAsync(
             CallKind.Read,
-            async (client, cancel) => await SqlStream.ReadAsync(
-                (asked, consistency, end) => client.QueryAsync(asked, consistency, default, end),
-                query,
-                settings.Consistency,
-                cancel),
-            cancellation);
+            async (client, cancel) =>
+                await SqlStream.ReadAsync(
+                    (asked, consistency, end) => client.QueryAsync(asked, consistency, default, end),
+                    query,
+                    settings.Consistency,
+                    cancel
+                ),
+            cancellation
+        );
         await using IAsyncEnumerator<SqlAnswer> pieces = stream.Pieces.GetAsyncEnumerator(cancellation);
         bool hasHeader = settings.HasHeaders;
-        while (await Connected.CallAsync(
-            CallKind.Read, async (_, _) => await pieces.MoveNextAsync(), cancellation))
+        while (await Connected.CallAsync(CallKind.Read, async (_, _) => await pieces.MoveNextAsync(), cancellation))
         {
             foreach (SqlRows rows in pieces.Current.Results.OfType<SqlRows>())
             {
@@ -345,7 +388,11 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
     private async Task ExplainAsync(string sql, CancellationToken cancellation)
     {
         SqlAnswer plan = await QueryAsync($"{SqlInput.Explaining}{sql}", cancellation);
-        await (plan.FirstFailure is null ? output.WriteAsync(string.Concat(plan.Results.OfType<SqlRows>().Select(ShellText.Plan))) : PrintAsync(plan, sql, isWrite: false));
+        await (
+            plan.FirstFailure is null
+                ? output.WriteAsync(string.Concat(plan.Results.OfType<SqlRows>().Select(ShellText.Plan)))
+                : PrintAsync(plan, sql, isWrite: false)
+        );
     }
 
     // Keeps the previous connection open until the shell exits, because it may have calls in flight, such as the
@@ -354,19 +401,29 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
     {
         if (target.Length == 0)
         {
-            await output.WriteAsync($"{_run.Seeds} ({_run.Seeds.Origin}); .open HOST:PORT or .open CONTEXT goes elsewhere\n");
+            await output.WriteAsync(
+                $"{_run.Seeds} ({_run.Seeds.Origin}); .open HOST:PORT or .open CONTEXT goes elsewhere\n"
+            );
             return;
         }
 
         ThrowIfInTransaction();
         GroupInfo? seen = await Connected.TryDescribeAsync(cancellation);
-        bool isSameCluster = seen is not null && target.Split(',').All(address => seen.Addresses.Any(row => NodeAddress.Divide(row.Address).Address == address));
+        bool isSameCluster =
+            seen is not null
+            && target
+                .Split(',')
+                .All(address => seen.Addresses.Any(row => NodeAddress.Divide(row.Address).Address == address));
         Invocation elsewhere = _run.ForTarget(target, isSameCluster);
         var opened = new Connection(elsewhere);
         try
         {
             // Test the new connection first, so that a mistyped address leaves the current one in place.
-            await opened.CallAsync(CallKind.Read, async (client, cancel) => await client.DescribeAsync(default, cancel), cancellation);
+            await opened.CallAsync(
+                CallKind.Read,
+                async (client, cancel) => await client.DescribeAsync(default, cancel),
+                cancellation
+            );
         }
         catch
         {
@@ -383,10 +440,9 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
     {
         if (IsInTransaction)
         {
-            throw new FailureException(new Failure(FailureCode.Refused, "a transaction has begun")
-            {
-                Facts = ["COMMIT or ROLLBACK ends it"],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, "a transaction has begun") { Facts = ["COMMIT or ROLLBACK ends it"] }
+            );
         }
     }
 
@@ -399,7 +455,8 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
             CallKind.Write,
             async (client, cancel) =>
                 MachineAnswer.OfDatabase((await client.SendAsync(request, timeout, _run.LongTimeout, cancel)).Answer),
-            cancellation);
+            cancellation
+        );
         await PrintAsync(answer, sql, isWrite: true);
     }
 
@@ -417,7 +474,9 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
         }
 
         long changed = answer.Results.OfType<SqlChange>().Sum(change => change.RowsAffected);
-        string time = settings.ShowsTime ? string.Create(CultureInfo.InvariantCulture, $"{Connected.Elapsed.TotalMilliseconds:0.0} ms") : "";
+        string time = settings.ShowsTime
+            ? string.Create(CultureInfo.InvariantCulture, $"{Connected.Elapsed.TotalMilliseconds:0.0} ms")
+            : "";
         if (settings.ShowsChanges && isWrite)
         {
             _run.Inform($"{Words.Count(changed, "row")} changed{(time.Length > 0 ? $" ({time})" : "")}");
@@ -440,7 +499,16 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
                 break;
             case ".help" when argument.Length > 0:
                 string asked = $".{argument.TrimStart('.')}";
-                await _run.RunOtherAsync(["help", .. DotCommands.OfGraft.TryGetValue(asked, out string[]? graft) ? graft : [argument.TrimStart('.')], .. words.Skip(2)], output.Writer);
+                await _run.RunOtherAsync(
+                    [
+                        "help",
+                        .. DotCommands.OfGraft.TryGetValue(asked, out string[]? graft)
+                            ? graft
+                            : [argument.TrimStart('.')],
+                        .. words.Skip(2),
+                    ],
+                    output.Writer
+                );
                 break;
             case ".help":
                 await output.WriteAsync(DotCommands.Help);
@@ -465,7 +533,9 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
                     await _run.RunOtherAsync(
                         DotCommands.ToGraft(words),
                         output.Writer,
-                        name == ".import" && IsInTransaction ? await JoinTransactionAsync(line, cancellation) : null));
+                        name == ".import" && IsInTransaction ? await JoinTransactionAsync(line, cancellation) : null
+                    )
+                );
                 break;
             case ".open":
                 await OpenAsync(argument, cancellation);
@@ -501,7 +571,16 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
     }
 
     // Splits at unquoted whitespace, as sqlite3 does.
-    internal static string[] WordsOf(string line) => [.. Word().Matches(line).Select(static match => match.Value.Trim() is [('"' or '\'') and var quote, .. var inner, var end] && end == quote ? inner : match.Value)];
+    internal static string[] WordsOf(string line) =>
+        [
+            .. Word()
+                .Matches(line)
+                .Select(static match =>
+                    match.Value.Trim() is [('"' or '\'') and var quote, .. var inner, var end] && end == quote
+                        ? inner
+                        : match.Value
+                ),
+        ];
 
     [GeneratedRegex("\"[^\"]*\"|'[^']*'|\\S+", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
     private static partial Regex Word();
@@ -521,7 +600,8 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
             ? await Connected.CallAsync(
                 CallKind.Read,
                 (_, cancel) => _transaction.ExecuteAsync([new SqlStatement(sql)], cancel),
-                cancellation)
+                cancellation
+            )
             : await QueryAsync(sql, cancellation);
     }
 
@@ -544,9 +624,12 @@ internal sealed partial class ShellSession(Invocation run, Connection connection
     {
         if (_scriptDepth == ScriptDepthMax)
         {
-            throw new FailureException(new Failure(
-                FailureCode.Refused,
-                $".read is nested more than {ScriptDepthMax} deep; check whether {path} reads itself"));
+            throw new FailureException(
+                new Failure(
+                    FailureCode.Refused,
+                    $".read is nested more than {ScriptDepthMax} deep; check whether {path} reads itself"
+                )
+            );
         }
 
         _scriptDepth++;

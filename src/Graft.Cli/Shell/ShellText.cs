@@ -7,17 +7,29 @@ namespace Graft.Cli;
 /// <summary>Formats rows in each of the shell's output modes.</summary>
 internal static class ShellText
 {
-    internal static string Of(SqlRows rows, ShellSettings settings) => settings.Mode switch
-    {
-        ShellMode.Csv or ShellMode.Sheet => RowsText.Csv(rows, settings.HasHeaders, isForSheet: settings.Mode == ShellMode.Sheet),
-        ShellMode.Json => Json(rows),
-        ShellMode.Jsonl => string.Concat(Each(rows).Select(row => JsonText.Of(json => WriteObject(json, rows, row)))),
-        ShellMode.Line => Lines(rows, settings),
-        ShellMode.Markdown => Grid(rows, settings, isMarkdown: true),
-        ShellMode.Insert => string.Concat(Each(rows).Select(row => $"INSERT INTO {Table(rows)} VALUES({string.Join(',', row.Select(value => value.ToString()))});\n")),
-        ShellMode.Box => Grid(rows, settings, isMarkdown: false),
-        _ => RowsText.Table(rows, settings.HasHeaders, settings.NullText),
-    };
+    internal static string Of(SqlRows rows, ShellSettings settings) =>
+        settings.Mode switch
+        {
+            ShellMode.Csv or ShellMode.Sheet => RowsText.Csv(
+                rows,
+                settings.HasHeaders,
+                isForSheet: settings.Mode == ShellMode.Sheet
+            ),
+            ShellMode.Json => Json(rows),
+            ShellMode.Jsonl => string.Concat(
+                Each(rows).Select(row => JsonText.Of(json => WriteObject(json, rows, row)))
+            ),
+            ShellMode.Line => Lines(rows, settings),
+            ShellMode.Markdown => Grid(rows, settings, isMarkdown: true),
+            ShellMode.Insert => string.Concat(
+                Each(rows)
+                    .Select(row =>
+                        $"INSERT INTO {Table(rows)} VALUES({string.Join(',', row.Select(value => value.ToString()))});\n"
+                    )
+            ),
+            ShellMode.Box => Grid(rows, settings, isMarkdown: false),
+            _ => RowsText.Table(rows, settings.HasHeaders, settings.NullText),
+        };
 
     /// <summary>Formats the output of <c>EXPLAIN QUERY PLAN</c> as a tree.</summary>
     internal static string Plan(SqlRows rows) => Steps([.. Each(rows)], 0, "");
@@ -25,20 +37,42 @@ internal static class ShellText
     private static string Steps(SqlValue[][] all, long parent, string margin)
     {
         SqlValue[][] steps = [.. all.Where(step => step[1].Integer == parent)];
-        return string.Concat(steps.Select((step, at) =>
-            $"{margin}{(at < steps.Length - 1 ? "|" : "`")}-- {step[3].Text}\n{Steps(all, step[0].Integer, $"{margin}{(at < steps.Length - 1 ? "|" : " ")}   ")}"));
+        return string.Concat(
+            steps.Select(
+                (step, at) =>
+                    $"{margin}{(at < steps.Length - 1 ? "|" : "`")}-- {step[3].Text}\n{Steps(all, step[0].Integer, $"{margin}{(at < steps.Length - 1 ? "|" : " ")}   ")}"
+            )
+        );
     }
 
     private static string Grid(SqlRows rows, ShellSettings settings, bool isMarkdown)
     {
         string[] header = [.. rows.Columns.Select(column => Cell(column.Name, isMarkdown))];
-        string[][] cells = [.. Each(rows).Select(row => row.Select(value => Cell(Text(value, settings), isMarkdown)).ToArray())];
+        string[][] cells =
+        [
+            .. Each(rows).Select(row => row.Select(value => Cell(Text(value, settings), isMarkdown)).ToArray()),
+        ];
         bool[] isNumber =
         [
-            .. header.Select((_, at) => cells.Length > 0 && Each(rows).All(row => row[at].Kind is SqlValueKind.Integer or SqlValueKind.Real or SqlValueKind.Null)),
+            .. header.Select(
+                (_, at) =>
+                    cells.Length > 0
+                    && Each(rows)
+                        .All(row => row[at].Kind is SqlValueKind.Integer or SqlValueKind.Real or SqlValueKind.Null)
+            ),
         ];
-        int[] widths = [.. header.Select((name, at) => cells.Select(row => CellWidth.Of(row[at])).Append(CellWidth.Of(name)).Append(3).Max())];
-        foreach ((int width, int at) in settings.Widths.Take(widths.Length).Select(static (width, at) => (width, at)).Where(static each => each.width > 0))
+        int[] widths =
+        [
+            .. header.Select(
+                (name, at) => cells.Select(row => CellWidth.Of(row[at])).Append(CellWidth.Of(name)).Append(3).Max()
+            ),
+        ];
+        foreach (
+            (int width, int at) in settings
+                .Widths.Take(widths.Length)
+                .Select(static (width, at) => (width, at))
+                .Where(static each => each.width > 0)
+        )
         {
             widths[at] = Math.Min(widths[at], width);
         }
@@ -49,7 +83,11 @@ internal static class ShellText
         if (settings.HasHeaders || isMarkdown)
         {
             Row(text, header, widths, new bool[widths.Length]);
-            text.Append(isMarkdown ? $"|{string.Concat(widths.Select((width, at) => $" {new string('-', width - 1)}{(isNumber[at] ? ':' : '-')} |"))}\n" : rule);
+            text.Append(
+                isMarkdown
+                    ? $"|{string.Concat(widths.Select((width, at) => $" {new string('-', width - 1)}{(isNumber[at] ? ':' : '-')} |"))}\n"
+                    : rule
+            );
         }
 
         foreach (string[] row in cells)
@@ -75,21 +113,29 @@ internal static class ShellText
     private static string Lines(SqlRows rows, ShellSettings settings)
     {
         int width = rows.Columns.Max(column => CellWidth.Of(column.Name));
-        IEnumerable<string> blocks = Each(rows).Select(row =>
-            string.Concat(row.Select((value, at) => $"{new string(' ', width - CellWidth.Of(rows.Columns[at].Name))}{TextTable.Clean(rows.Columns[at].Name)} = {TextTable.Clean(Text(value, settings))}\n")));
+        IEnumerable<string> blocks = Each(rows)
+            .Select(row =>
+                string.Concat(
+                    row.Select(
+                        (value, at) =>
+                            $"{new string(' ', width - CellWidth.Of(rows.Columns[at].Name))}{TextTable.Clean(rows.Columns[at].Name)} = {TextTable.Clean(Text(value, settings))}\n"
+                    )
+                )
+            );
         return string.Join('\n', blocks);
     }
 
-    private static string Json(SqlRows rows) => JsonText.Of(json =>
-    {
-        json.WriteStartArray();
-        foreach (SqlValue[] row in Each(rows))
+    private static string Json(SqlRows rows) =>
+        JsonText.Of(json =>
         {
-            WriteObject(json, rows, row);
-        }
+            json.WriteStartArray();
+            foreach (SqlValue[] row in Each(rows))
+            {
+                WriteObject(json, rows, row);
+            }
 
-        json.WriteEndArray();
-    });
+            json.WriteEndArray();
+        });
 
     private static void WriteObject(Utf8JsonWriter json, SqlRows rows, SqlValue[] row)
     {
@@ -103,13 +149,17 @@ internal static class ShellText
         json.WriteEndObject();
     }
 
-    private static string Cell(string text, bool isMarkdown) => isMarkdown ? TextTable.Clean(text).Replace("|", "\\|", StringComparison.Ordinal) : TextTable.Clean(text);
+    private static string Cell(string text, bool isMarkdown) =>
+        isMarkdown ? TextTable.Clean(text).Replace("|", "\\|", StringComparison.Ordinal) : TextTable.Clean(text);
 
-    private static string Text(SqlValue value, ShellSettings settings) => value.IsNull ? settings.NullText : ValueText.ForPeople(value);
+    private static string Text(SqlValue value, ShellSettings settings) =>
+        value.IsNull ? settings.NullText : ValueText.ForPeople(value);
 
-    private static string Table(SqlRows rows) => rows.Columns.Select(column => column.Table).FirstOrDefault(name => name.Length > 0) is { } name
-        ? $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
-        : "\"table\"";
+    private static string Table(SqlRows rows) =>
+        rows.Columns.Select(column => column.Table).FirstOrDefault(name => name.Length > 0) is { } name
+            ? $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
+            : "\"table\"";
 
-    private static IEnumerable<SqlValue[]> Each(SqlRows rows) => Enumerable.Range(0, rows.Count).Select(row => rows[row].ToArray());
+    private static IEnumerable<SqlValue[]> Each(SqlRows rows) =>
+        Enumerable.Range(0, rows.Count).Select(row => rows[row].ToArray());
 }

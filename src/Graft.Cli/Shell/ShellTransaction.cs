@@ -12,7 +12,8 @@ internal sealed class ShellTransaction : IAsyncDisposable
     private static readonly SqlFailure NodeLost = new(
         SqlFailure.OfRequest,
         TransactionConflictException.Code,
-        "the node that has the transaction can't be reached. Nothing of it has taken effect: run it again from BEGIN");
+        "the node that has the transaction can't be reached. Nothing of it has taken effect: run it again from BEGIN"
+    );
 
     // The savepoint that makes a group of statements atomic.
     private const string Savepoint = "_graft_command";
@@ -36,11 +37,16 @@ internal sealed class ShellTransaction : IAsyncDisposable
     internal string Text => string.Join('\n', _kept);
 
     /// <summary>Creates the error for a statement entered after the transaction was lost.</summary>
-    internal static FailureException WasRolledBack() => new(new Failure(
-        FailureCode.Sql, "the transaction was rolled back: end it by ROLLBACK, and run it again from BEGIN")
-    {
-        Outcome = Outcome.NotApplied,
-    });
+    internal static FailureException WasRolledBack() =>
+        new(
+            new Failure(
+                FailureCode.Sql,
+                "the transaction was rolled back: end it by ROLLBACK, and run it again from BEGIN"
+            )
+            {
+                Outcome = Outcome.NotApplied,
+            }
+        );
 
     /// <summary>Buffers a statement.</summary>
     internal void Keep(string sql) => _kept.Add(sql);
@@ -55,7 +61,11 @@ internal sealed class ShellTransaction : IAsyncDisposable
     /// transactions, <c>IsOpen</c> remains false.
     /// </returns>
     internal async Task<SqlAnswer?> OpenAsync(
-        GraftClient client, bool areKeysOff, Func<string, SqlStatement> toStatement, CancellationToken cancellation)
+        GraftClient client,
+        bool areKeysOff,
+        Func<string, SqlStatement> toStatement,
+        CancellationToken cancellation
+    )
     {
         try
         {
@@ -63,7 +73,8 @@ internal sealed class ShellTransaction : IAsyncDisposable
                 (query, consistency, cancel) => client.QueryAsync(query, consistency, default, cancel),
                 (command, cancel) => client.WriteAsync(command, default, cancel),
                 new SqlTransactionOptions { ForeignKeysOff = areKeysOff, IdleMax = SqlTransactionOptions.LifeCeiling },
-                cancellation);
+                cancellation
+            );
         }
         catch (Exception none) when (none is QueryFailedException or SqlFormatException or TransactionRefusedException)
         {
@@ -83,7 +94,9 @@ internal sealed class ShellTransaction : IAsyncDisposable
         try
         {
             SqlAnswer answer = await _open!.ExecuteAsync(
-                new SqlRequest(statements) { AllOrNothing = true }, cancellation);
+                new SqlRequest(statements) { AllOrNothing = true },
+                cancellation
+            );
             if (answer.Refusal is null)
             {
                 // If the transaction has ended, a statement rolled it back (OR ROLLBACK).
@@ -113,14 +126,18 @@ internal sealed class ShellTransaction : IAsyncDisposable
     /// <summary>Runs statements on the node atomically: if one fails, none has any effect.</summary>
     /// <returns>The response, without the results of the surrounding savepoint statements.</returns>
     internal async Task<SqlAnswer> ExecuteAtomicAsync(
-        IReadOnlyList<SqlStatement> statements, CancellationToken cancellation)
+        IReadOnlyList<SqlStatement> statements,
+        CancellationToken cancellation
+    )
     {
         var release = new SqlStatement($"RELEASE {Savepoint}");
         SqlAnswer answer;
         try
         {
             answer = await ExecuteAsync(
-                [new SqlStatement($"SAVEPOINT {Savepoint}"), .. statements, release], cancellation);
+                [new SqlStatement($"SAVEPOINT {Savepoint}"), .. statements, release],
+                cancellation
+            );
         }
         catch (OperationCanceledException) when (_open is not null)
         {
@@ -143,7 +160,8 @@ internal sealed class ShellTransaction : IAsyncDisposable
         {
             Results =
             [
-                .. answer.Results.Where(result => result.Item != 0 && result.Item <= statements.Count)
+                .. answer
+                    .Results.Where(result => result.Item != 0 && result.Item <= statements.Count)
                     .Select(static result => result.Item < 0 ? result : result with { Item = result.Item - 1 }),
             ],
         };

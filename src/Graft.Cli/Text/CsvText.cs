@@ -8,7 +8,12 @@ internal static class CsvText
     /// <summary>The byte order mark for spreadsheet files. Without it, Excel assumes a legacy encoding.</summary>
     internal const string SheetMark = "\uFEFF";
 
-    internal static string Of(IEnumerable<string> header, IEnumerable<IReadOnlyList<string>> rows, bool hasHeader, bool isForSheet)
+    internal static string Of(
+        IEnumerable<string> header,
+        IEnumerable<IReadOnlyList<string>> rows,
+        bool hasHeader,
+        bool isForSheet
+    )
     {
         var text = new StringBuilder(isForSheet ? SheetMark : "");
         foreach (IEnumerable<string> row in hasHeader ? rows.Prepend([.. header]) : rows)

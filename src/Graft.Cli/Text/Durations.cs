@@ -18,9 +18,16 @@ internal static class Durations
     {
         foreach ((string unit, TimeSpan one) in Units)
         {
-            if (text.EndsWith(unit, StringComparison.Ordinal)
-                && double.TryParse(text.AsSpan(0, text.Length - unit.Length), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double count)
-                && count * one.TotalDays < 10_000)
+            if (
+                text.EndsWith(unit, StringComparison.Ordinal)
+                && double.TryParse(
+                    text.AsSpan(0, text.Length - unit.Length),
+                    NumberStyles.AllowDecimalPoint,
+                    CultureInfo.InvariantCulture,
+                    out double count
+                )
+                && count * one.TotalDays < 10_000
+            )
             {
                 length = count * one;
                 return true;
@@ -31,14 +38,15 @@ internal static class Durations
         return false;
     }
 
-    internal static string Format(TimeSpan length) => length switch
-    {
-        { TotalSeconds: < 1 } => Show(length.TotalMilliseconds, "ms"),
-        { TotalSeconds: < 60 } => Show(length.TotalSeconds, "s"),
-        { TotalMinutes: < 60 } => Show(length.TotalMinutes, "min"),
-        { TotalHours: < 24 } => Show(length.TotalHours, "h"),
-        _ => Show(length.TotalDays, "d"),
-    };
+    internal static string Format(TimeSpan length) =>
+        length switch
+        {
+            { TotalSeconds: < 1 } => Show(length.TotalMilliseconds, "ms"),
+            { TotalSeconds: < 60 } => Show(length.TotalSeconds, "s"),
+            { TotalMinutes: < 60 } => Show(length.TotalMinutes, "min"),
+            { TotalHours: < 24 } => Show(length.TotalHours, "h"),
+            _ => Show(length.TotalDays, "d"),
+        };
 
     /// <summary>Formats an age coarsely, such as 50 s, 3 h or 9 d.</summary>
     internal static string Roughly(TimeSpan length)
@@ -50,8 +58,18 @@ internal static class Durations
             { TotalDays: < 2 } => TimeSpan.FromHours(1),
             _ => TimeSpan.FromDays(1),
         };
-        return Show(Math.Floor(length / unit), unit.TotalSeconds switch { 1 => "s", 60 => "min", 3600 => "h", _ => "d" });
+        return Show(
+            Math.Floor(length / unit),
+            unit.TotalSeconds switch
+            {
+                1 => "s",
+                60 => "min",
+                3600 => "h",
+                _ => "d",
+            }
+        );
     }
 
-    private static string Show(double count, string unit) => string.Create(CultureInfo.InvariantCulture, $"{count:0.##} {unit}");
+    private static string Show(double count, string unit) =>
+        string.Create(CultureInfo.InvariantCulture, $"{count:0.##} {unit}");
 }

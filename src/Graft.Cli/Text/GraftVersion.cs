@@ -9,13 +9,15 @@ internal static class GraftVersion
     private const int CommitLength = 12;
 
     // The build appends the commit after a plus sign.
-    private static readonly string[] Parts =
-        typeof(GraftVersion).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion
-            .Split('+') ?? ["unknown"];
+    private static readonly string[] Parts = typeof(GraftVersion)
+        .Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
+        ?.InformationalVersion.Split('+')
+        ?? ["unknown"];
 
     /// <summary>The release version.</summary>
     internal static string Text => Parts[0];
 
     /// <summary>The commit that this build is from, or empty if it was built outside a Git clone.</summary>
-    internal static string Commit { get; } = Parts is [_, { Length: >= CommitLength } commit] ? commit[..CommitLength] : "";
+    internal static string Commit { get; } =
+        Parts is [_, { Length: >= CommitLength } commit] ? commit[..CommitLength] : "";
 }

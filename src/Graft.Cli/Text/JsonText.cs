@@ -14,7 +14,12 @@ internal static class JsonText
     internal static string Of(Action<Utf8JsonWriter> write, bool isIndented = false)
     {
         var buffer = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(buffer, isIndented ? Compact with { Indented = true, IndentCharacter = '\t', IndentSize = 1 } : Compact))
+        using (
+            var json = new Utf8JsonWriter(
+                buffer,
+                isIndented ? Compact with { Indented = true, IndentCharacter = '\t', IndentSize = 1 } : Compact
+            )
+        )
         {
             write(json);
         }
@@ -23,12 +28,13 @@ internal static class JsonText
     }
 
     /// <summary>Formats a graft JSON document, which starts with the API version and kind.</summary>
-    internal static string OfKind(string kind, Action<Utf8JsonWriter> write) => Of(json =>
-    {
-        json.WriteStartObject();
-        json.WriteString("apiVersion", "v1");
-        json.WriteString("kind", kind);
-        write(json);
-        json.WriteEndObject();
-    });
+    internal static string OfKind(string kind, Action<Utf8JsonWriter> write) =>
+        Of(json =>
+        {
+            json.WriteStartObject();
+            json.WriteString("apiVersion", "v1");
+            json.WriteString("kind", kind);
+            write(json);
+            json.WriteEndObject();
+        });
 }

@@ -18,21 +18,34 @@ internal static class NumberText
 
     /// <summary>True for 7 and -12. False for 007, +49 and values beyond 64 bits.</summary>
     internal static bool IsInteger(string text) =>
-        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long value) && value.ToString(CultureInfo.InvariantCulture) == text;
+        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long value)
+        && value.ToString(CultureInfo.InvariantCulture) == text;
 
     /// <summary>True for 1.5 and 2.0. False for 1.50, 1e3 and .5.</summary>
     internal static bool IsReal(string text)
     {
         ReadOnlySpan<char> digits = text.AsSpan(text.StartsWith('-') ? 1 : 0);
         int point = digits.IndexOf('.');
-        if (point <= 0 || point == digits.Length - 1 || digits.Length - 1 > DigitsMax || digits.ContainsAnyExcept(Plain))
+        if (
+            point <= 0
+            || point == digits.Length - 1
+            || digits.Length - 1 > DigitsMax
+            || digits.ContainsAnyExcept(Plain)
+        )
         {
             return false;
         }
 
-        return !(digits[0] == '0' && point > 1) && (digits[^1] != '0' || digits.Length - point == 2)
-            && double.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double value)
-            && Math.Abs(value) is >= PlainMin and < PlainMax or 0 && !(value == 0 && text[0] == '-');
+        return !(digits[0] == '0' && point > 1)
+            && (digits[^1] != '0' || digits.Length - point == 2)
+            && double.TryParse(
+                text,
+                NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint,
+                CultureInfo.InvariantCulture,
+                out double value
+            )
+            && Math.Abs(value) is >= PlainMin and < PlainMax or 0
+            && !(value == 0 && text[0] == '-');
     }
 
     /// <summary>
@@ -49,8 +62,12 @@ internal static class NumberText
         int point = digits.IndexOf('.');
         ReadOnlySpan<char> whole = point < 0 ? digits : digits[..point];
         ReadOnlySpan<char> decimals = point < 0 ? [] : digits[(point + 1)..];
-        return whole.IsEmpty || (point >= 0 && decimals.IsEmpty) || (whole[0] == '0' && whole.Length > 1)
-            || whole.ContainsAnyExceptInRange('0', '9') || decimals.ContainsAnyExceptInRange('0', '9')
+        return
+            whole.IsEmpty
+            || (point >= 0 && decimals.IsEmpty)
+            || (whole[0] == '0' && whole.Length > 1)
+            || whole.ContainsAnyExceptInRange('0', '9')
+            || decimals.ContainsAnyExceptInRange('0', '9')
             ? -1
             : decimals.Length;
     }
@@ -60,12 +77,18 @@ internal static class NumberText
     /// more digits.
     /// </summary>
     internal static bool CouldBeVersion(string text) =>
-        text[0] != '-' && text.IndexOf('.', StringComparison.Ordinal) is (1 or 2) and var point
+        text[0] != '-'
+        && text.IndexOf('.', StringComparison.Ordinal) is (1 or 2) and var point
         && text.Length - point <= 3;
 
     /// <summary>Whether SQLite can convert the string to a number, even if it would not round-trip.</summary>
-    internal static bool IsNumber(string text) => double.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out _)
-        && text.AsSpan().ContainsAnyInRange('0', '9');
+    internal static bool IsNumber(string text) =>
+        double.TryParse(
+            text,
+            NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent,
+            CultureInfo.InvariantCulture,
+            out _
+        ) && text.AsSpan().ContainsAnyInRange('0', '9');
 
     /// <summary>
     /// Whether storing a number changes its value: it has more digits than a REAL preserves, and can't be stored as an
@@ -75,7 +98,11 @@ internal static class NumberText
     /// <param name="isReal">Whether the column stores only REAL values.</param>
     internal static bool IsRounded(string text, bool isReal) =>
         !(!isReal && long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _))
-        && DigitsOf(text) != DigitsOf(double.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture).ToString("R", CultureInfo.InvariantCulture));
+        && DigitsOf(text)
+            != DigitsOf(
+                double.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture)
+                    .ToString("R", CultureInfo.InvariantCulture)
+            );
 
     /// <summary>
     /// Whether a person would read the string as a number, in any notation: 007, 1.50, 12E3, 1,234.5, -3 %.
@@ -83,7 +110,10 @@ internal static class NumberText
     internal static bool LooksLikeNumber(string text)
     {
         ReadOnlySpan<char> rest = text.AsSpan().Trim().Trim("+-$€£%()").Trim();
-        return rest.Length > 0 && rest.ContainsAnyInRange('0', '9') && !rest.ContainsAnyExcept(Written) && (char.IsAsciiDigit(rest[0]) || rest[0] is '.' or ',');
+        return rest.Length > 0
+            && rest.ContainsAnyInRange('0', '9')
+            && !rest.ContainsAnyExcept(Written)
+            && (char.IsAsciiDigit(rest[0]) || rest[0] is '.' or ',');
     }
 
     // Returns the significant digits and the decimal exponent, which are equal for 1.50E2 and 150.
@@ -94,8 +124,15 @@ internal static class NumberText
         int point = mantissa.IndexOf('.', StringComparison.Ordinal);
         string digits = mantissa.Replace(".", "", StringComparison.Ordinal);
         long exponent = point < 0 ? digits.Length : point;
-        if (e >= 0 && int.TryParse(
-            text.AsSpan(e + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int power))
+        if (
+            e >= 0
+            && int.TryParse(
+                text.AsSpan(e + 1),
+                NumberStyles.AllowLeadingSign,
+                CultureInfo.InvariantCulture,
+                out int power
+            )
+        )
         {
             exponent += power;
         }

@@ -5,15 +5,23 @@ internal static class Suggestions
 {
     /// <summary>Returns up to three of the closest known names, best first.</summary>
     internal static string[] For(string typed, IEnumerable<string> known) =>
-    [
-        .. known.Distinct(StringComparer.Ordinal)
-            .Select(name => (Name: name, Distance: name.StartsWith(typed, StringComparison.OrdinalIgnoreCase) ? 0 : DistanceOf(typed, name)))
-            .Where(each => each.Distance <= Math.Max(1, typed.Length / 3))
-            .OrderBy(each => each.Distance)
-            .ThenBy(each => each.Name, StringComparer.Ordinal)
-            .Take(3)
-            .Select(each => each.Name),
-    ];
+        [
+            .. known
+                .Distinct(StringComparer.Ordinal)
+                .Select(name =>
+                    (
+                        Name: name,
+                        Distance: name.StartsWith(typed, StringComparison.OrdinalIgnoreCase)
+                            ? 0
+                            : DistanceOf(typed, name)
+                    )
+                )
+                .Where(each => each.Distance <= Math.Max(1, typed.Length / 3))
+                .OrderBy(each => each.Distance)
+                .ThenBy(each => each.Name, StringComparer.Ordinal)
+                .Take(3)
+                .Select(each => each.Name),
+        ];
 
     // The edit distance, counting insertions, deletions, substitutions and adjacent transpositions.
     internal static int DistanceOf(string one, string other)
@@ -30,7 +38,10 @@ internal static class Suggestions
                 }
 
                 bool isEqual = char.ToLowerInvariant(one[i - 1]) == char.ToLowerInvariant(other[j - 1]);
-                cost[i, j] = Math.Min(Math.Min(cost[i - 1, j], cost[i, j - 1]) + 1, cost[i - 1, j - 1] + (isEqual ? 0 : 1));
+                cost[i, j] = Math.Min(
+                    Math.Min(cost[i - 1, j], cost[i, j - 1]) + 1,
+                    cost[i - 1, j - 1] + (isEqual ? 0 : 1)
+                );
                 if (i > 1 && j > 1 && one[i - 1] == other[j - 2] && one[i - 2] == other[j - 1])
                 {
                     cost[i, j] = Math.Min(cost[i, j], cost[i - 2, j - 2] + 1);

@@ -16,7 +16,12 @@ internal static class TextTable
         return Of([.. header.Select(name => name.TrimStart('>'))], isNumber, rows, hasHeader: true);
     }
 
-    internal static string Of(IReadOnlyList<string> header, bool[] isNumber, IEnumerable<IReadOnlyList<string>> rows, bool hasHeader)
+    internal static string Of(
+        IReadOnlyList<string> header,
+        bool[] isNumber,
+        IEnumerable<IReadOnlyList<string>> rows,
+        bool hasHeader
+    )
     {
         List<IReadOnlyList<string>> all = [.. rows.Select(row => (IReadOnlyList<string>)[.. row.Select(Clean)])];
         if (hasHeader)
@@ -33,7 +38,9 @@ internal static class TextTable
             {
                 int pad = widths[column] - CellWidth.Of(row[column]);
                 text.Append(column == 0 ? "" : "  ");
-                text.Append(' ', isNumber[column] ? pad : 0).Append(row[column]).Append(' ', isNumber[column] ? 0 : pad);
+                text.Append(' ', isNumber[column] ? pad : 0)
+                    .Append(row[column])
+                    .Append(' ', isNumber[column] ? 0 : pad);
             }
 
             int end = text.Length;
@@ -60,14 +67,16 @@ internal static class TextTable
         var clean = new StringBuilder();
         foreach (char each in cell)
         {
-            clean.Append(each switch
-            {
-                '\n' => "\\n",
-                '\r' => "\\r",
-                '\t' => "\\t",
-                _ when char.IsControl(each) => $"\\x{(int)each:x2}",
-                _ => each.ToString(),
-            });
+            clean.Append(
+                each switch
+                {
+                    '\n' => "\\n",
+                    '\r' => "\\r",
+                    '\t' => "\\t",
+                    _ when char.IsControl(each) => $"\\x{(int)each:x2}",
+                    _ => each.ToString(),
+                }
+            );
         }
 
         return clean.ToString();

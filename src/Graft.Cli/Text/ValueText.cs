@@ -10,23 +10,25 @@ internal static class ValueText
 {
     private static readonly SearchValues<char> Digits = SearchValues.Create("-0123456789");
 
-    internal static string ForPeople(SqlValue value) => value.Kind switch
-    {
-        SqlValueKind.Null => "NULL",
-        SqlValueKind.Text => value.Text,
-        SqlValueKind.Real => Real(value.Real),
-        _ => value.ToString(),
-    };
+    internal static string ForPeople(SqlValue value) =>
+        value.Kind switch
+        {
+            SqlValueKind.Null => "NULL",
+            SqlValueKind.Text => value.Text,
+            SqlValueKind.Real => Real(value.Real),
+            _ => value.ToString(),
+        };
 
     /// <summary>
     /// Formats a value as an RFC 4180 field. NULL is an empty field, and an empty string is a pair of quotes.
     /// </summary>
-    internal static string ForCsv(SqlValue value, bool isForSheet) => value.Kind switch
-    {
-        SqlValueKind.Null => "",
-        SqlValueKind.Text => CsvField(value.Text, isForSheet),
-        _ => ForPeople(value),
-    };
+    internal static string ForCsv(SqlValue value, bool isForSheet) =>
+        value.Kind switch
+        {
+            SqlValueKind.Null => "",
+            SqlValueKind.Text => CsvField(value.Text, isForSheet),
+            _ => ForPeople(value),
+        };
 
     /// <summary>Formats a string as a CSV field.</summary>
     /// <param name="text">The string.</param>
@@ -34,15 +36,23 @@ internal static class ValueText
     /// Whether the output is for a spreadsheet, which would evaluate a string such as <c>=1+1</c> as a formula. A
     /// leading apostrophe prevents that. Other consumers need the string unchanged.
     /// </param>
-    internal static string CsvField(string text, bool isForSheet) => CsvField(isForSheet && IsFormula(text) ? $"'{text}" : text);
+    internal static string CsvField(string text, bool isForSheet) =>
+        CsvField(isForSheet && IsFormula(text) ? $"'{text}" : text);
 
     // See https://owasp.org/www-community/attacks/CSV_Injection. Includes the full-width forms of the four symbols.
     private static bool IsFormula(string text) =>
         text is ['=' or '+' or '-' or '@' or '\t' or '\r' or '\n' or '\uFF1D' or '\uFF0B' or '\uFF0D' or '\uFF20', ..]
-        && !double.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out _);
+        && !double.TryParse(
+            text,
+            NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint,
+            CultureInfo.InvariantCulture,
+            out _
+        );
 
     private static string CsvField(string text) =>
-        text.Length == 0 || text.AsSpan().IndexOfAny("\",\r\n") >= 0 ? $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"" : text;
+        text.Length == 0 || text.AsSpan().IndexOfAny("\",\r\n") >= 0
+            ? $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
+            : text;
 
     /// <summary>
     /// Writes a value as JSON. A blob is wrapped in an object as base64. A non-finite real is wrapped in an object as a

@@ -24,7 +24,10 @@ internal static class Words
             unit++;
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"{size.ToString(size < 9.95 && unit > 0 ? "0.#" : "0", CultureInfo.InvariantCulture)} {units[unit]}");
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{size.ToString(size < 9.95 && unit > 0 ? "0.#" : "0", CultureInfo.InvariantCulture)} {units[unit]}"
+        );
     }
 
     /// <summary>Wraps text at spaces to the given width. A line can be longer if it has no space to break at.</summary>

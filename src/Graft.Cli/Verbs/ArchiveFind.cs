@@ -50,7 +50,10 @@ internal static class ArchiveFind
                 return writes;
             });
             await run.Terminal.Data.WriteAsync(
-                run.IsJson ? Json(found) : found.Count == 0 ? "" : Table(run, found, searched));
+                run.IsJson ? Json(found)
+                : found.Count == 0 ? ""
+                : Table(run, found, searched)
+            );
             if (found.Count == 0)
             {
                 run.Inform("no write has this text");
@@ -66,7 +69,11 @@ internal static class ArchiveFind
     }
 
     private static async Task<List<FoundWrite>> SearchAsync(
-        LogScan scan, string text, DateTimeOffset since, CancellationToken cancellation)
+        LogScan scan,
+        string text,
+        DateTimeOffset since,
+        CancellationToken cancellation
+    )
     {
         var found = new List<FoundWrite>();
         while (await scan.ReadAsync(cancellation) is { } entry)
@@ -80,15 +87,19 @@ internal static class ArchiveFind
         return found;
     }
 
-    private static string Table(Invocation run, List<FoundWrite> found, string searched) => run.Shape.Of(
-        [">entry", "time", "user", "statement"],
-        found.Select(write => (IReadOnlyList<string>)
-        [
-            Words.Number(write.Index),
-            MomentText.Of(write.Time),
-            write.User ?? "-",
-            run.Format == OutputFormat.Table ? Short(write.Text, searched) : write.Text,
-        ]));
+    private static string Table(Invocation run, List<FoundWrite> found, string searched) =>
+        run.Shape.Of(
+            [">entry", "time", "user", "statement"],
+            found.Select(write =>
+                (IReadOnlyList<string>)
+                    [
+                        Words.Number(write.Index),
+                        MomentText.Of(write.Time),
+                        write.User ?? "-",
+                        run.Format == OutputFormat.Table ? Short(write.Text, searched) : write.Text,
+                    ]
+            )
+        );
 
     // Shortens the text while keeping the match visible.
     private static string Short(string text, string searched)
@@ -102,18 +113,18 @@ internal static class ArchiveFind
     }
 
     private static string Json(List<FoundWrite> found) => JsonText.OfKind("FoundWrites", json =>
-    {
-        json.WriteStartArray("writes");
-        foreach (FoundWrite write in found)
         {
-            json.WriteStartObject();
-            json.WriteNumber("index", write.Index);
-            json.WriteString("time", MomentText.ForScripts(write.Time));
-            json.WriteString("user", write.User);
-            json.WriteString("statement", write.Text);
-            json.WriteEndObject();
-        }
+            json.WriteStartArray("writes");
+            foreach (FoundWrite write in found)
+            {
+                json.WriteStartObject();
+                json.WriteNumber("index", write.Index);
+                json.WriteString("time", MomentText.ForScripts(write.Time));
+                json.WriteString("user", write.User);
+                json.WriteString("statement", write.Text);
+                json.WriteEndObject();
+            }
 
-        json.WriteEndArray();
-    });
+            json.WriteEndArray();
+        });
 }

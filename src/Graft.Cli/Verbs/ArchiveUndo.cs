@@ -72,9 +72,11 @@ internal static class ArchiveUndo
                 long rows = tables.Sum(static table => table.Inserted + table.Updated);
                 if (run.Typed.GetValue(dryRun) || rows == 0)
                 {
-                    await run.Terminal.Data.WriteAsync(run.IsJson
-                        ? Json("UndoPlan", write, tables, null)
-                        : $"{plan}{(rows == 0 ? "there is nothing to bring back; " : "")}nothing was changed\n");
+                    await run.Terminal.Data.WriteAsync(
+                        run.IsJson
+                            ? Json("UndoPlan", write, tables, null)
+                            : $"{plan}{(rows == 0 ? "there is nothing to bring back; " : "")}nothing was changed\n"
+                    );
                     return 0;
                 }
 
@@ -93,9 +95,11 @@ internal static class ArchiveUndo
 
                 string missed = await FindMissedAsync(run, connection, tables, index, cancellation);
                 rows = tables.Sum(static table => table.Inserted + table.Updated);
-                await run.Terminal.Data.WriteAsync(run.IsJson
-                    ? Json("Undone", write, tables, index)
-                    : $"{missed}{Words.Count(rows, "row")} brought back at index {Words.Number(index)}\n");
+                await run.Terminal.Data.WriteAsync(
+                    run.IsJson
+                        ? Json("Undone", write, tables, index)
+                        : $"{missed}{Words.Count(rows, "row")} brought back at index {Words.Number(index)}\n"
+                );
                 return 0;
             }
         });
@@ -112,7 +116,8 @@ internal static class ArchiveUndo
         Connection connection,
         IReadOnlyList<RecoveredTable> tables,
         ulong index,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         var lines = new StringBuilder();
         foreach (RecoveredTable table in tables)
@@ -148,7 +153,12 @@ internal static class ArchiveUndo
     }
 
     private static async Task<IReadOnlyList<SqlResult>> CheckAsync(
-        Invocation run, Connection connection, List<ConditionalRow> rows, ulong index, CancellationToken cancellation)
+        Invocation run,
+        Connection connection,
+        List<ConditionalRow> rows,
+        ulong index,
+        CancellationToken cancellation
+    )
     {
         string why;
         try
@@ -157,7 +167,8 @@ internal static class ArchiveUndo
                 run,
                 connection,
                 [.. rows.Select(static row => SqlStatement.FromUtf8(Encoding.Latin1.GetBytes(row.Query)))],
-                cancellation);
+                cancellation
+            );
             if (answer.FirstFailure is null)
             {
                 return answer.Results;
@@ -170,27 +181,39 @@ internal static class ArchiveUndo
             why = failed.Failure.Message;
         }
 
-        throw new FailureException(new Failure(
-            FailureCode.Error, $"the undo was applied at index {Words.Number(index)}, but its rows can't be checked")
-        {
-            Facts = [why],
-            Hints = ["repeat the command with --dry-run to list the rows that were left alone"],
-        });
+        throw new FailureException(
+            new Failure(
+                FailureCode.Error,
+                $"the undo was applied at index {Words.Number(index)}, but its rows can't be checked"
+            )
+            {
+                Facts = [why],
+                Hints = ["repeat the command with --dry-run to list the rows that were left alone"],
+            }
+        );
     }
 
     private static async Task<SqlAnswer> QueryAsync(
-        Invocation run, Connection connection, SqlStatement[] statements, CancellationToken cancellation)
+        Invocation run,
+        Connection connection,
+        SqlStatement[] statements,
+        CancellationToken cancellation
+    )
     {
         var query = new SqlQuery(statements) { TimeMax = run.Timeout };
         return await connection.CallAsync(
             CallKind.Read,
-            async (client, cancel) => SqlWire.DecodeAnswer(
-                (await client.QueryAsync(SqlWire.Encode(query), default, default, cancel)).Answer),
-            cancellation);
+            async (client, cancel) =>
+                SqlWire.DecodeAnswer((await client.QueryAsync(SqlWire.Encode(query), default, default, cancel)).Answer),
+            cancellation
+        );
     }
 
     private static async Task<bool> QueryForeignKeysAsync(
-        Invocation run, Connection connection, CancellationToken cancellation)
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellation
+    )
     {
         SqlAnswer answer = await QueryAsync(run, connection, [new SqlStatement("PRAGMA foreign_keys")], cancellation);
         return answer.FirstFailure is { } failure
@@ -199,7 +222,12 @@ internal static class ArchiveUndo
     }
 
     private static async Task<FoundWrite> ReplayAsync(
-        Invocation run, GroupSource source, LogIndex which, ScratchDirectory scratch, CancellationToken cancellation)
+        Invocation run,
+        GroupSource source,
+        LogIndex which,
+        ScratchDirectory scratch,
+        CancellationToken cancellation
+    )
     {
         using var progress = new ReplayProgress(run);
         await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"));
@@ -209,12 +237,18 @@ internal static class ArchiveUndo
         await RestoredDatabase.CopyAsync(replay, scratch.PathOf("after.db"), cancellation);
         return replay.Read is { } entry && FoundWrite.Of(entry) is { } write
             ? write
-            : throw new FailureException(new Failure(
-                FailureCode.Refused, $"entry {Words.Number(which.Value)} is no write of a client"));
+            : throw new FailureException(
+                new Failure(FailureCode.Refused, $"entry {Words.Number(which.Value)} is no write of a client")
+            );
     }
 
     private static IReadOnlyList<RecoveredTable> Compare(
-        Invocation run, ScratchDirectory scratch, string now, bool enforcesKeys, string sql)
+        Invocation run,
+        ScratchDirectory scratch,
+        string now,
+        bool enforcesKeys,
+        string sql
+    )
     {
         try
         {
@@ -226,15 +260,18 @@ internal static class ArchiveUndo
                 enforcesKeys,
                 output,
                 renumbers: true,
-                run.SqliteLibrary);
+                run.SqliteLibrary
+            );
         }
         catch (Exception failed) when (failed is DatabaseFileException or IOException)
         {
-            throw new FailureException(new Failure(FailureCode.Error, "the rows can't be compared")
-            {
-                Facts = [failed.Message.TrimEnd('.')],
-                Outcome = Outcome.NotApplied,
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Error, "the rows can't be compared")
+                {
+                    Facts = [failed.Message.TrimEnd('.')],
+                    Outcome = Outcome.NotApplied,
+                }
+            );
         }
     }
 
@@ -300,8 +337,7 @@ internal static class ArchiveUndo
         }
     }
 
-    private static async Task ConfirmAsync(
-        Invocation run, string plan, bool isGiven, CancellationToken cancellation)
+    private static async Task ConfirmAsync(Invocation run, string plan, bool isGiven, CancellationToken cancellation)
     {
         if (isGiven)
         {
@@ -321,21 +357,21 @@ internal static class ArchiveUndo
     {
         if (new FileInfo(sql).Length is > SqlBytesMax and var length)
         {
-            throw new FailureException(new Failure(FailureCode.Refused, "these are too many rows for one transaction")
-            {
-                Facts = [$"they have {Words.Bytes(length)}, and a node takes {Words.Bytes(SqlBytesMax)} at a time"],
-                Outcome = Outcome.NotApplied,
-                Hints = [$"graft restore {ShellWord.Of(archive.Url)} --before {which.Value} --to FILE"],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, "these are too many rows for one transaction")
+                {
+                    Facts = [$"they have {Words.Bytes(length)}, and a node takes {Words.Bytes(SqlBytesMax)} at a time"],
+                    Outcome = Outcome.NotApplied,
+                    Hints = [$"graft restore {ShellWord.Of(archive.Url)} --before {which.Value} --to FILE"],
+                }
+            );
         }
     }
 
-    private static string Json(
-        string kind, FoundWrite write, IReadOnlyList<RecoveredTable> tables, ulong? index) =>
+    private static string Json(string kind, FoundWrite write, IReadOnlyList<RecoveredTable> tables, ulong? index) =>
         JsonText.OfKind(kind, json => Write(json, write, tables, index));
 
-    private static void Write(
-        Utf8JsonWriter json, FoundWrite write, IReadOnlyList<RecoveredTable> tables, ulong? index)
+    private static void Write(Utf8JsonWriter json, FoundWrite write, IReadOnlyList<RecoveredTable> tables, ulong? index)
     {
         json.WriteNumber("entry", write.Index);
         json.WriteString("time", MomentText.ForScripts(write.Time));

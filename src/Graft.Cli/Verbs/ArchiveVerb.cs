@@ -39,18 +39,18 @@ internal static class ArchiveVerb
         });
     }
 
-    internal static Argument<string> Url() => new("url")
-    {
-        Description = "The folder, or s3://BUCKET/PREFIX?region=REGION, as graft start has it behind --archive",
-    };
+    internal static Argument<string> Url() =>
+        new("url")
+        {
+            Description = "The folder, or s3://BUCKET/PREFIX?region=REGION, as graft start has it behind --archive",
+        };
 
     private static async Task<List<Part>> ReadAsync(OpenArchive archive, CancellationToken cancellation)
     {
         var parts = new List<Part>();
         foreach (ClusterId cluster in await archive.ListAsync(cancellation))
         {
-            Inventory found =
-                await new InventoryReader(archive.Store, cluster, archive.Keys).ReadAsync(cancellation);
+            Inventory found = await new InventoryReader(archive.Store, cluster, archive.Keys).ReadAsync(cancellation);
             if (found.Locked is { } locked)
             {
                 throw locked;
@@ -74,7 +74,8 @@ internal static class ArchiveVerb
             ["cluster", "+group", "+epoch", "moments", "from", "to", ">first entry", ">last entry"],
             from part in parts
             from cells in part.Rows()
-            select cells);
+            select cells
+        );
         if (run.Shape.IsCsv)
         {
             return table;
@@ -92,40 +93,43 @@ internal static class ArchiveVerb
     }
 
     private static string Json(OpenArchive archive, List<Part> parts) => JsonText.OfKind("Archive", json =>
-    {
-        json.WriteString("place", archive.Store.Location);
-        json.WriteNumber("bytes", parts.Sum(static part => part.Found.Bytes));
-        json.WriteStartArray("clusters");
-        parts.ForEach(part => part.Write(json));
-        json.WriteEndArray();
-    });
+        {
+            json.WriteString("place", archive.Store.Location);
+            json.WriteNumber("bytes", parts.Sum(static part => part.Found.Bytes));
+            json.WriteStartArray("clusters");
+            parts.ForEach(part => part.Write(json));
+            json.WriteEndArray();
+        });
 
     /// <summary>One cluster's part of the archive.</summary>
     private sealed record Part(
         ClusterId Cluster,
         Inventory Found,
-        List<(GroupHistory History, IReadOnlyList<ArchivedMoments> Moments)> Groups)
+        List<(GroupHistory History, IReadOnlyList<ArchivedMoments> Moments)> Groups
+    )
     {
         // A missing range before the first restore point is not a gap, because every archive starts somewhere.
-        internal bool HasGap => Found.Damaged.Count > 0
+        internal bool HasGap =>
+            Found.Damaged.Count > 0
             || !Groups.Exists(static group => group.Moments.Any(static moments => moments.IsThere))
             || Groups.Exists(static group =>
-                group.Moments.SkipWhile(static moments => !moments.IsThere).Any(static moments => !moments.IsThere));
+                group.Moments.SkipWhile(static moments => !moments.IsThere).Any(static moments => !moments.IsThere)
+            );
 
         internal IEnumerable<IReadOnlyList<string>> Rows() =>
             from history in Groups
             from moments in history.Moments
             select (IReadOnlyList<string>)
-            [
-                Cluster.ToString(),
-                history.History.Group.ToString(),
-                history.History.Epoch.ToString(),
-                moments.IsThere ? "all" : "MISSING",
-                moments.Since is { } since ? MomentText.Of(since) : "-",
-                moments.Until is { } until ? MomentText.Of(until) : "-",
-                Words.Number(moments.Entries.First.Value),
-                Words.Number(moments.Entries.Last.Value),
-            ];
+                [
+                    Cluster.ToString(),
+                    history.History.Group.ToString(),
+                    history.History.Epoch.ToString(),
+                    moments.IsThere ? "all" : "MISSING",
+                    moments.Since is { } since ? MomentText.Of(since) : "-",
+                    moments.Until is { } until ? MomentText.Of(until) : "-",
+                    Words.Number(moments.Entries.First.Value),
+                    Words.Number(moments.Entries.Last.Value),
+                ];
 
         internal void Write(Utf8JsonWriter json)
         {

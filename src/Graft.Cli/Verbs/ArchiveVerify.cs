@@ -47,7 +47,11 @@ internal static class ArchiveVerify
                 var made = new RestoredDatabase(database, source, replay.Applied.Index, replay.Time, IsEnd: false);
                 return new Trial(made, report, run.Terminal.Time.GetElapsedTime(begun));
             });
-            await run.Terminal.Out.WriteAsync(run.IsJson ? trial.Json() : run.IsQuiet ? "" : trial.Describe());
+            await run.Terminal.Out.WriteAsync(
+                run.IsJson ? trial.Json()
+                : run.IsQuiet ? ""
+                : trial.Describe()
+            );
             return 0;
         });
     }
@@ -58,27 +62,29 @@ internal static class ArchiveVerify
         {
             var text = new StringBuilder($"restored in {Durations.Format(Taken)}: {Made.Database.Summary}\n");
             text.Append($"it has {Made.Place}\n");
-            text.Append(Report is { } report
-                ? $"the database is sound, and as {Words.Count(report.Nodes, "node")} had it after entry "
-                    + $"{Words.Number(report.Entry.Value)}\n"
-                : "the database is sound; the nodes haven't compared theirs since the last snapshot\n");
+            text.Append(
+                Report is { } report
+                    ? $"the database is sound, and as {Words.Count(report.Nodes, "node")} had it after entry "
+                        + $"{Words.Number(report.Entry.Value)}\n"
+                    : "the database is sound; the nodes haven't compared theirs since the last snapshot\n"
+            );
             return text.ToString();
         }
 
         internal string Json() => JsonText.OfKind("ArchiveTrial", json =>
-        {
-            json.WriteString("cluster", Made.Source.Cluster.ToString());
-            json.WriteNumber("entry", Made.Last.Value);
-            json.WriteString("time", MomentText.ForScripts(Made.Time));
-            json.WriteNumber("seconds", Math.Round(Taken.TotalSeconds, 3));
-            json.WriteNumber("bytes", Made.Database.Bytes);
-            json.WriteNumber("tables", Made.Database.Tables.Count);
-            json.WriteNumber("rows", Made.Database.Rows);
-            if (Report is { } report)
             {
-                json.WriteNumber("comparedEntry", report.Entry.Value);
-                json.WriteNumber("comparedNodes", report.Nodes);
-            }
-        });
+                json.WriteString("cluster", Made.Source.Cluster.ToString());
+                json.WriteNumber("entry", Made.Last.Value);
+                json.WriteString("time", MomentText.ForScripts(Made.Time));
+                json.WriteNumber("seconds", Math.Round(Taken.TotalSeconds, 3));
+                json.WriteNumber("bytes", Made.Database.Bytes);
+                json.WriteNumber("tables", Made.Database.Tables.Count);
+                json.WriteNumber("rows", Made.Database.Rows);
+                if (Report is { } report)
+                {
+                    json.WriteNumber("comparedEntry", report.Entry.Value);
+                    json.WriteNumber("comparedNodes", report.Nodes);
+                }
+            });
     }
 }

@@ -16,17 +16,42 @@ internal static class BenchVerb
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var workload = new Option<string?>("--workload") { Description = "write (default), read, mixed (nine reads for each write), or sql:FILE", HelpName = "kind" };
+        var workload = new Option<string?>("--workload")
+        {
+            Description = "write (default), read, mixed (nine reads for each write), or sql:FILE",
+            HelpName = "kind",
+        };
         workload.CompletionSources.Add(Kinds);
-        var clients = new Option<int?>("--clients") { Description = "How many clients there are at the same time (default 16)", HelpName = "count" };
-        var duration = new Option<string?>("--duration") { Description = "How long to measure (default 10s)", HelpName = "time" };
-        var size = new Option<int?>("--size") { Description = "Bytes of text in a row (default 128)", HelpName = "bytes" };
-        var rate = new Option<double?>("--rate") { Description = "Requests a second, of all clients together (default: as many as possible)", HelpName = "count" };
+        var clients = new Option<int?>("--clients")
+        {
+            Description = "How many clients there are at the same time (default 16)",
+            HelpName = "count",
+        };
+        var duration = new Option<string?>("--duration")
+        {
+            Description = "How long to measure (default 10s)",
+            HelpName = "time",
+        };
+        var size = new Option<int?>("--size")
+        {
+            Description = "Bytes of text in a row (default 128)",
+            HelpName = "bytes",
+        };
+        var rate = new Option<double?>("--rate")
+        {
+            Description = "Requests a second, of all clients together (default: as many as possible)",
+            HelpName = "count",
+        };
         var dryRun = new Option<bool>("--dry-run") { Description = "Print what would be done, and do nothing" };
         var verb = new GraftVerb("bench", "Measure how fast the cluster is", VerbGroup.Safety)
         {
             Options = { workload, clients, duration, size, rate, dryRun },
-            Examples = ["graft bench --clients 32 --duration 10s", "graft bench --workload mixed --rate 500", "graft bench --workload sql:report.sql"],
+            Examples =
+            [
+                "graft bench --clients 32 --duration 10s",
+                "graft bench --workload mixed --rate 500",
+                "graft bench --workload sql:report.sql",
+            ],
             Remarks =
             [
                 $"The command writes rows to a table {BenchLoad.Table}, counts them at the end, and",
@@ -39,11 +64,18 @@ internal static class BenchVerb
             bool isSql = kind.StartsWith(SqlPrefix, StringComparison.Ordinal);
             var load = new BenchLoad
             {
-                Kind = isSql || Kinds.Contains(kind) ? kind : throw Failure.Usage($"--workload: expected {string.Join(", ", Kinds)} or {SqlPrefix}FILE, found '{kind}'"),
+                Kind =
+                    isSql || Kinds.Contains(kind)
+                        ? kind
+                        : throw Failure.Usage(
+                            $"--workload: expected {string.Join(", ", Kinds)} or {SqlPrefix}FILE, found '{kind}'"
+                        ),
                 Clients = Within(run.Typed.GetValue(clients) ?? 16, ClientsMax, "--clients"),
                 RowBytes = Within(run.Typed.GetValue(size) ?? 128, RowBytesMax, "--size"),
                 Duration = Invocation.ReadDuration(run.Typed.GetValue(duration) ?? "10s", "--duration"),
-                Rate = run.Typed.GetValue(rate) is <= 0 or > 1e9 ? throw Failure.Usage("--rate: expected a number above zero") : run.Typed.GetValue(rate),
+                Rate = run.Typed.GetValue(rate) is <= 0 or > 1e9
+                    ? throw Failure.Usage("--rate: expected a number above zero")
+                    : run.Typed.GetValue(rate),
                 Sql = isSql ? await SqlInput.ReadFileAsync(kind[SqlPrefix.Length..], cancellation) : null,
             };
             if (run.Typed.GetValue(dryRun))
@@ -62,28 +94,36 @@ internal static class BenchVerb
     {
         Histogram latency = tally.Latency;
         return string.Create(
-            CultureInfo.InvariantCulture,
-            $"calls     {Words.Number(tally.Done)}   {tally.Done / elapsed.TotalSeconds:N0}/s   rejected {Words.Number(tally.Rejected)}   unknown {Words.Number(tally.Unknown)}\n"
-            + $"latency   p50 {Histogram.Show(latency.At(0.5))}   p90 {Histogram.Show(latency.At(0.9))}   p99 {Histogram.Show(latency.At(0.99))}   p99.9 {Histogram.Show(latency.At(0.999))}   max {Histogram.Show(latency.Max)}\n")
-            + latency.Draw();
+                CultureInfo.InvariantCulture,
+                $"calls     {Words.Number(tally.Done)}   {tally.Done / elapsed.TotalSeconds:N0}/s   rejected {Words.Number(tally.Rejected)}   unknown {Words.Number(tally.Unknown)}\n"
+                    + $"latency   p50 {Histogram.Show(latency.At(0.5))}   p90 {Histogram.Show(latency.At(0.9))}   p99 {Histogram.Show(latency.At(0.99))}   p99.9 {Histogram.Show(latency.At(0.999))}   max {Histogram.Show(latency.Max)}\n"
+            ) + latency.Draw();
     }
 
-    private static int Within(int value, int max, string flag) => value >= 1 && value <= max ? value : throw Failure.Usage($"{flag}: expected 1 to {Words.Number((long)max)}, found {value}");
+    private static int Within(int value, int max, string flag) =>
+        value >= 1 && value <= max
+            ? value
+            : throw Failure.Usage($"{flag}: expected 1 to {Words.Number((long)max)}, found {value}");
 
     private static async Task<int> PrintPlanAsync(Invocation run, BenchLoad load)
     {
-        string what = load.HasTable ? $"create a table {BenchLoad.Table}, and drop it at the end" : "run the statements of the file, and leave what they do";
-        await run.Terminal.Out.WriteAsync(run.IsJson
-            ? JsonText.OfKind("BenchPlan", json =>
-            {
-                json.WriteString("load", Describe(load));
-                json.WriteString("changes", what);
-            })
-            : $"{Describe(load)}\nwould {what}\nnothing was done\n");
+        string what = load.HasTable
+            ? $"create a table {BenchLoad.Table}, and drop it at the end"
+            : "run the statements of the file, and leave what they do";
+        await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("BenchPlan", json =>
+                {
+                    json.WriteString("load", Describe(load));
+                    json.WriteString("changes", what);
+                }) : $"{Describe(load)}\nwould {what}\nnothing was done\n");
         return 0;
     }
 
-    private static async Task<int> RunAsync(Invocation run, Connection connection, BenchLoad load, CancellationToken cancellation)
+    private static async Task<int> RunAsync(
+        Invocation run,
+        Connection connection,
+        BenchLoad load,
+        CancellationToken cancellation
+    )
     {
         if (load.HasTable)
         {
@@ -97,7 +137,14 @@ internal static class BenchVerb
         try
         {
             run.Inform($"{Describe(load)}, {run.Seeds}");
-            await using (ITimer report = run.Terminal.Time.CreateTimer(_ => run.Inform(Line(tally, run.Terminal.Time.GetElapsedTime(began))), null, ReportInterval, ReportInterval))
+            await using (
+                ITimer report = run.Terminal.Time.CreateTimer(
+                    _ => run.Inform(Line(tally, run.Terminal.Time.GetElapsedTime(began))),
+                    null,
+                    ReportInterval,
+                    ReportInterval
+                )
+            )
             {
                 await load.RunAsync(connection.Client, tally, run.Terminal.Time, cancellation);
             }
@@ -116,15 +163,27 @@ internal static class BenchVerb
 
         if (tally.Done == 0 && tally.LastFailure is { } why)
         {
-            throw new FailureException(FailureMap.Of(why, CallKind.Write, run.Seeds, run.Timeout, null) ?? new Failure(FailureCode.Error, why.Message));
+            throw new FailureException(
+                FailureMap.Of(why, CallKind.Write, run.Seeds, run.Timeout, null)
+                    ?? new Failure(FailureCode.Error, why.Message)
+            );
         }
 
         long acknowledged = tally.Written + (load.Kind == "mixed" ? BenchLoad.RowsToRead : 0);
         bool isMissing = found < acknowledged;
-        await run.Terminal.Out.WriteAsync(run.IsJson ? Json(load, tally, elapsed, found, isMissing) : Report(tally, elapsed) + (found is { } rows
-            ? $"rows      {Words.Number(acknowledged)} acknowledged, {Words.Number(rows)} found{(isMissing ? ": SOME ARE LOST" : "")}; the table was dropped\n"
-            : ""));
-        return isMissing ? (int)FailureCode.Findings : cancellation.IsCancellationRequested ? (int)FailureCode.Interrupted : 0;
+        await run.Terminal.Out.WriteAsync(
+            run.IsJson
+                ? Json(load, tally, elapsed, found, isMissing)
+                : Report(tally, elapsed)
+                    + (
+                        found is { } rows
+                            ? $"rows      {Words.Number(acknowledged)} acknowledged, {Words.Number(rows)} found{(isMissing ? ": SOME ARE LOST" : "")}; the table was dropped\n"
+                            : ""
+                    )
+        );
+        return isMissing ? (int)FailureCode.Findings
+            : cancellation.IsCancellationRequested ? (int)FailureCode.Interrupted
+            : 0;
     }
 
     private static async Task SetUpAsync(Connection connection, BenchLoad load, CancellationToken cancellation)
@@ -133,14 +192,17 @@ internal static class BenchVerb
         {
             await SqlAsync(connection, load.Setup, cancellation);
         }
-        catch (FailureException failed) when (failed.Failure.Message.Contains("already exists", StringComparison.Ordinal))
+        catch (FailureException failed)
+            when (failed.Failure.Message.Contains("already exists", StringComparison.Ordinal))
         {
-            throw new FailureException(new Failure(FailureCode.Refused, $"there is a table {BenchLoad.Table} already")
-            {
-                Facts = ["another graft bench is running, or was killed"],
-                Outcome = Outcome.NotApplied,
-                Hints = [$"graft command \"DROP TABLE {BenchLoad.Table}\""],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"there is a table {BenchLoad.Table} already")
+                {
+                    Facts = ["another graft bench is running, or was killed"],
+                    Outcome = Outcome.NotApplied,
+                    Hints = [$"graft command \"DROP TABLE {BenchLoad.Table}\""],
+                }
+            );
         }
     }
 
@@ -148,7 +210,11 @@ internal static class BenchVerb
     {
         byte[] command = SqlWire.Encode(new SqlRequest([new SqlStatement(sql)]) { AllOrNothing = true });
         SqlAnswer answer = await connection.CallAsync(
-            CallKind.Write, async (client, cancel) => MachineAnswer.OfDatabase((await client.WriteAsync(command, default, cancel)).Answer), cancellation);
+            CallKind.Write,
+            async (client, cancel) =>
+                MachineAnswer.OfDatabase((await client.WriteAsync(command, default, cancel)).Answer),
+            cancellation
+        );
         if (answer.FirstFailure is { } failure)
         {
             throw new FailureException(FailureMap.OfSql(failure, sql, Outcome.NotApplied));
@@ -159,34 +225,50 @@ internal static class BenchVerb
     {
         byte[] query = SqlWire.Encode(new SqlQuery([new SqlStatement($"SELECT count(*) FROM {BenchLoad.Table}")]));
         SqlAnswer answer = await connection.CallAsync(
-            CallKind.Read, async (client, cancel) => MachineAnswer.OfDatabase((await client.QueryAsync(query, default, default, cancel)).Answer), CancellationToken.None);
+            CallKind.Read,
+            async (client, cancel) =>
+                MachineAnswer.OfDatabase((await client.QueryAsync(query, default, default, cancel)).Answer),
+            CancellationToken.None
+        );
         return ((SqlRows)answer.Results[0])[0][0].Integer;
     }
 
-    private static string Line(BenchTally tally, TimeSpan elapsed) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{elapsed.TotalSeconds,4:0}s  {tally.Done / elapsed.TotalSeconds:N0}/s   p99 {Histogram.Show(tally.Latency.At(0.99))}   rejected {tally.Rejected}   unknown {tally.Unknown}");
+    private static string Line(BenchTally tally, TimeSpan elapsed) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{elapsed.TotalSeconds, 4:0}s  {tally.Done / elapsed.TotalSeconds:N0}/s   p99 {Histogram.Show(tally.Latency.At(0.99))}   rejected {tally.Rejected}   unknown {tally.Unknown}"
+        );
 
-    private static string Json(BenchLoad load, BenchTally tally, TimeSpan elapsed, long? found, bool isMissing) => JsonText.OfKind("BenchResult", json =>
-    {
-        json.WriteString("load", load.Kind);
-        json.WriteNumber("clients", load.Clients);
-        json.WriteNumber("seconds", Math.Round(elapsed.TotalSeconds, 3));
-        json.WriteNumber("done", tally.Done);
-        json.WriteNumber("rejected", tally.Rejected);
-        json.WriteNumber("unknown", tally.Unknown);
-        json.WriteNumber("perSecond", Math.Round(tally.Done / elapsed.TotalSeconds, 1));
-        json.WriteStartObject("latencyMs");
-        foreach ((string name, double part) in new[] { ("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("p999", 0.999), ("max", 1.0) })
+    private static string Json(BenchLoad load, BenchTally tally, TimeSpan elapsed, long? found, bool isMissing) =>
+        JsonText.OfKind("BenchResult", json =>
         {
-            json.WriteNumber(name, Math.Round(tally.Latency.At(part).TotalMilliseconds, 3));
-        }
+            json.WriteString("load", load.Kind);
+            json.WriteNumber("clients", load.Clients);
+            json.WriteNumber("seconds", Math.Round(elapsed.TotalSeconds, 3));
+            json.WriteNumber("done", tally.Done);
+            json.WriteNumber("rejected", tally.Rejected);
+            json.WriteNumber("unknown", tally.Unknown);
+            json.WriteNumber("perSecond", Math.Round(tally.Done / elapsed.TotalSeconds, 1));
+            json.WriteStartObject("latencyMs");
+            foreach (
+                (string name, double part) in new[]
+                {
+                    ("p50", 0.5),
+                    ("p90", 0.9),
+                    ("p99", 0.99),
+                    ("p999", 0.999),
+                    ("max", 1.0),
+                }
+            )
+            {
+                json.WriteNumber(name, Math.Round(tally.Latency.At(part).TotalMilliseconds, 3));
+            }
 
-        json.WriteEndObject();
-        if (found is { } rows)
-        {
-            json.WriteNumber("rowsFound", rows);
-            json.WriteBoolean("rowsLost", isMissing);
-        }
-    });
+            json.WriteEndObject();
+            if (found is { } rows)
+            {
+                json.WriteNumber("rowsFound", rows);
+                json.WriteBoolean("rowsLost", isMissing);
+            }
+        });
 }

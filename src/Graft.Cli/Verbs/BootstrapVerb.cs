@@ -13,19 +13,25 @@ internal static class BootstrapVerb
     // exceeds the usual command timeout.
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
 
-    internal static GraftVerb Build(VerbBuilder verbs) => verbs.With(
-        new GraftVerb("bootstrap", "Create the cluster, once, when its nodes wait for it", VerbGroup.Membership)
-        {
-            Examples = ["graft bootstrap", "graft bootstrap -c 10.0.0.1:8080,10.0.0.2:8080,10.0.0.3:8080 --timeout 1h"],
-            Remarks =
-            [
-                "The first node of -c creates the cluster, when all nodes of -c have said that",
-                "they have no data. The others join it. If there is a cluster already, nothing",
-                "changes, and the exit code is 0. If a node doesn't answer, the command waits for",
-                "as long as --timeout says: that node may belong to a cluster.",
-            ],
-        },
-        RunAsync);
+    internal static GraftVerb Build(VerbBuilder verbs) =>
+        verbs.With(
+            new GraftVerb("bootstrap", "Create the cluster, once, when its nodes wait for it", VerbGroup.Membership)
+            {
+                Examples =
+                [
+                    "graft bootstrap",
+                    "graft bootstrap -c 10.0.0.1:8080,10.0.0.2:8080,10.0.0.3:8080 --timeout 1h",
+                ],
+                Remarks =
+                [
+                    "The first node of -c creates the cluster, when all nodes of -c have said that",
+                    "they have no data. The others join it. If there is a cluster already, nothing",
+                    "changes, and the exit code is 0. If a node doesn't answer, the command waits for",
+                    "as long as --timeout says: that node may belong to a cluster.",
+                ],
+            },
+            RunAsync
+        );
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken cancellation)
     {
@@ -45,12 +51,23 @@ internal static class BootstrapVerb
 
             if (run.Terminal.Time.GetElapsedTime(began) >= timeout)
             {
-                throw new FailureException(new Failure(FailureCode.Unreachable, $"there was no cluster after {Durations.Format(timeout)}")
-                {
-                    Facts = [why.TrimEnd('.'), .. wasTold ? [$"{run.Seeds.First} founds one as soon as all have answered, unless it's restarted before"] : Array.Empty<string>()],
-                    IsRetryable = true,
-                    Hints = [$"graft bootstrap{run.Seeds.CommandSuffix} --timeout 1h"],
-                });
+                throw new FailureException(
+                    new Failure(FailureCode.Unreachable, $"there was no cluster after {Durations.Format(timeout)}")
+                    {
+                        Facts =
+                        [
+                            why.TrimEnd('.'),
+                            .. wasTold
+                                ?
+                                [
+                                    $"{run.Seeds.First} founds one as soon as all have answered, unless it's restarted before",
+                                ]
+                                : Array.Empty<string>(),
+                        ],
+                        IsRetryable = true,
+                        Hints = [$"graft bootstrap{run.Seeds.CommandSuffix} --timeout 1h"],
+                    }
+                );
             }
 
             if (why != said)
@@ -63,25 +80,36 @@ internal static class BootstrapVerb
         }
     }
 
-    private static Task ReportAsync(Invocation run, ClusterId cluster, bool wasTold) => run.Terminal.Out.WriteAsync(run.IsJson
-        ? JsonText.OfKind("ClusterReady", json =>
-        {
-            json.WriteString("cluster", cluster.ToString());
-            json.WriteString("address", run.Seeds.First.ToString());
-            json.WriteBoolean("changed", wasTold);
-        })
-        : wasTold ? $"{run.Seeds.First} belongs to cluster {cluster} now\n"
-        : $"{run.Seeds.First} belongs to cluster {cluster} already; nothing was changed\n");
+    private static Task ReportAsync(Invocation run, ClusterId cluster, bool wasTold) =>
+        run.Terminal.Out.WriteAsync(
+            run.IsJson ? JsonText.OfKind("ClusterReady", json =>
+                {
+                    json.WriteString("cluster", cluster.ToString());
+                    json.WriteString("address", run.Seeds.First.ToString());
+                    json.WriteBoolean("changed", wasTold);
+                })
+            : wasTold ? $"{run.Seeds.First} belongs to cluster {cluster} now\n"
+            : $"{run.Seeds.First} belongs to cluster {cluster} already; nothing was changed\n"
+        );
 
     // Try an ordinary client connection first, because a node that is already a member would reject and log a bootstrap
     // handshake.
-    private static async Task<(ClusterId? Found, bool IsTold, string Why)> TryAsync(Invocation run, CancellationToken cancellation)
+    private static async Task<(ClusterId? Found, bool IsTold, string Why)> TryAsync(
+        Invocation run,
+        CancellationToken cancellation
+    )
     {
         NodeAddress first = run.Seeds.First;
         try
         {
             await using CallConnection connection = await OpenAsync(run, expected: null, cancellation);
-            CallReply reply = await connection.CallAsync(CallMethod.Describe, GraftNode.DefaultGroup, default, CallTimeout, cancellation);
+            CallReply reply = await connection.CallAsync(
+                CallMethod.Describe,
+                GraftNode.DefaultGroup,
+                default,
+                CallTimeout,
+                cancellation
+            );
             return GroupInfo.TryRead(reply.Body.Span) is { Leader: not null }
                 ? (connection.Server.Cluster, false, "")
                 : (null, false, $"{first} belongs to cluster {connection.Server.Cluster}, which nobody leads now.");
@@ -101,13 +129,22 @@ internal static class BootstrapVerb
     }
 
     // The bootstrap request lasts only until the node has a cluster or restarts, so send it on every attempt.
-    private static async Task<(ClusterId? Found, bool IsTold, string Why)> RequestBootstrapAsync(Invocation run, CancellationToken cancellation)
+    private static async Task<(ClusterId? Found, bool IsTold, string Why)> RequestBootstrapAsync(
+        Invocation run,
+        CancellationToken cancellation
+    )
     {
         try
         {
             await using CallConnection connection = await OpenAsync(run, WaitingCall.Expected, cancellation);
             byte[] call = new WaitingCall(ShallFound: true, run.Seeds.Addresses).Encode();
-            CallReply reply = await connection.CallAsync(CallMethod.Wait, GraftNode.DefaultGroup, call, CallTimeout, cancellation);
+            CallReply reply = await connection.CallAsync(
+                CallMethod.Wait,
+                GraftNode.DefaultGroup,
+                call,
+                CallTimeout,
+                cancellation
+            );
             return WaitingReply.TryRead(reply.Body.Span, out WaitingReply waiting)
                 ? (null, true, waiting.Reason)
                 : (null, false, $"{run.Seeds.First} can't say what it waits for.");
@@ -118,17 +155,26 @@ internal static class BootstrapVerb
         }
     }
 
-    private static ValueTask<CallConnection> OpenAsync(Invocation run, NodeId? expected, CancellationToken cancellation) => CallConnection.OpenAsync(
-        new CallConnectionOptions { Expected = expected, Credential = run.Credential },
-        new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsOfCalls }),
-        run.Seeds.First,
-        run.Terminal.Time,
-        cancellation);
+    private static ValueTask<CallConnection> OpenAsync(
+        Invocation run,
+        NodeId? expected,
+        CancellationToken cancellation
+    ) =>
+        CallConnection.OpenAsync(
+            new CallConnectionOptions { Expected = expected, Credential = run.Credential },
+            new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsOfCalls }),
+            run.Seeds.First,
+            run.Terminal.Time,
+            cancellation
+        );
 
-    private static FailureException NotAllowed(HelloRefusedException refused) => new(new Failure(FailureCode.Auth, "the node doesn't allow this")
-    {
-        Facts = [refused.Refusal.Text.TrimEnd('.')],
-        Outcome = Outcome.NotApplied,
-        Hints = ["graft help security"],
-    });
+    private static FailureException NotAllowed(HelloRefusedException refused) =>
+        new(
+            new Failure(FailureCode.Auth, "the node doesn't allow this")
+            {
+                Facts = [refused.Refusal.Text.TrimEnd('.')],
+                Outcome = Outcome.NotApplied,
+                Hints = ["graft help security"],
+            }
+        );
 }

@@ -11,7 +11,11 @@ internal static class ConfigVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var verb = new GraftVerb("config", "Show and change the settings of graft on this machine", VerbGroup.Additional)
+        var verb = new GraftVerb(
+            "config",
+            "Show and change the settings of graft on this machine",
+            VerbGroup.Additional
+        )
         {
             Remarks =
             [
@@ -32,34 +36,46 @@ internal static class ConfigVerb
     {
         Option<bool> ofNode = OfNode();
         return verbs.With(
-            new GraftVerb("show", "Print the settings as a configuration file") { Options = { ofNode }, Examples = ["graft config show", "graft config show --node > graft.yml"] },
+            new GraftVerb("show", "Print the settings as a configuration file")
+            {
+                Options = { ofNode },
+                Examples = ["graft config show", "graft config show --node > graft.yml"],
+            },
             async (run, _) =>
             {
-                (Setting Setting, FoundSetting Found)[] all = [.. Read(run, verbs, run.Typed.GetValue(ofNode)).Where(static row => row.Found is not null && !row.Setting.IsSecret).Select(static row => (row.Setting, row.Found!.Value))];
-                await run.Terminal.Out.WriteAsync(run.IsJson
-                    ? JsonText.OfKind("Config", json =>
-                    {
-                        json.WriteStartObject("settings");
-                        foreach ((Setting setting, FoundSetting found) in all)
+                (Setting Setting, FoundSetting Found)[] all =
+                [
+                    .. Read(run, verbs, run.Typed.GetValue(ofNode))
+                        .Where(static row => row.Found is not null && !row.Setting.IsSecret)
+                        .Select(static row => (row.Setting, row.Found!.Value)),
+                ];
+                await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Config", json =>
                         {
-                            json.WriteString(setting.Key, ValueOf(setting, found.Value));
-                        }
+                            json.WriteStartObject("settings");
+                            foreach ((Setting setting, FoundSetting found) in all)
+                            {
+                                json.WriteString(setting.Key, ValueOf(setting, found.Value));
+                            }
 
-                        json.WriteEndObject();
-                    })
-                    : string.Concat(all.Select(static row => $"{row.Setting.Key}: {ContextEditor.Quote(ValueOf(row.Setting, row.Found.Value))}\n")));
+                            json.WriteEndObject();
+                        }) : string.Concat(all.Select(static row => $"{row.Setting.Key}: {ContextEditor.Quote(ValueOf(row.Setting, row.Found.Value))}\n")));
                 if (all.Length == 0)
                 {
                     run.Inform("nothing is set, so the defaults are used; graft config explain lists them");
                 }
 
                 return 0;
-            });
+            }
+        );
     }
 
     private static GraftVerb Explain(VerbBuilder verbs)
     {
-        var key = new Argument<string?>("setting") { Description = "A setting, to explain it in full", Arity = ArgumentArity.ZeroOrOne };
+        var key = new Argument<string?>("setting")
+        {
+            Description = "A setting, to explain it in full",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         key.CompletionSources.Add([.. SettingCatalog.All.Select(static setting => setting.Key)]);
         Option<bool> ofNode = OfNode();
         return verbs.With(
@@ -74,75 +90,103 @@ internal static class ConfigVerb
                 bool isNode = run.Typed.GetValue(ofNode);
                 if (run.Typed.GetValue(key) is { } name)
                 {
-                    Setting one = SettingCatalog.Find(name) ?? throw new FailureException(new Failure(FailureCode.Usage, $"there is no setting '{name}'")
-                    {
-                        Facts = Suggestions.For(name, SettingCatalog.All.Select(static setting => setting.Key)) is { Length: > 0 } near ? [$"did you mean: {string.Join(", ", near)}"] : [],
-                        Hints = ["graft config explain"],
-                    });
-                    await run.Terminal.Out.WriteAsync(One(run, one, Find(run, verbs, one, isNode), Sources(run, verbs, one, isNode)));
+                    Setting one = SettingCatalog.Find(name)
+                        ?? throw new FailureException(
+                            new Failure(FailureCode.Usage, $"there is no setting '{name}'")
+                            {
+                                Facts = Suggestions.For(name, SettingCatalog.All.Select(static setting => setting.Key))
+                                    is { Length: > 0 } near
+                                    ? [$"did you mean: {string.Join(", ", near)}"]
+                                    : [],
+                                Hints = ["graft config explain"],
+                            }
+                        );
+                    await run.Terminal.Out.WriteAsync(
+                        One(run, one, Find(run, verbs, one, isNode), Sources(run, verbs, one, isNode))
+                    );
                     return 0;
                 }
 
                 (Setting Setting, FoundSetting? Found)[] all = Read(run, verbs, isNode);
-                IEnumerable<string[]> rows = all.Select(static row => new[] { row.Setting.Key, Display(row.Setting, row.Found), row.Found?.Source ?? "default" });
-                await run.Terminal.Out.WriteAsync(!run.IsJson ? run.Shape.Of(["key", "value", "source"], rows) : JsonText.OfKind("ConfigExplained", json =>
-                {
-                    json.WriteStartArray("settings");
-                    foreach ((Setting setting, FoundSetting? found) in all)
-                    {
-                        json.WriteStartObject();
-                        Write(json, setting, found);
-                        json.WriteEndObject();
-                    }
+                IEnumerable<string[]> rows = all.Select(static row =>
+                    new[] { row.Setting.Key, Display(row.Setting, row.Found), row.Found?.Source ?? "default" }
+                );
+                await run.Terminal.Out.WriteAsync(
+                    !run.IsJson
+                        ? run.Shape.Of(["key", "value", "source"], rows)
+                        : JsonText.OfKind("ConfigExplained", json =>
+                        {
+                            json.WriteStartArray("settings");
+                            foreach ((Setting setting, FoundSetting? found) in all)
+                            {
+                                json.WriteStartObject();
+                                Write(json, setting, found);
+                                json.WriteEndObject();
+                            }
 
-                    json.WriteEndArray();
-                }));
+                            json.WriteEndArray();
+                        })
+                );
                 return 0;
-            });
+            }
+        );
     }
 
-    private static GraftVerb Paths(VerbBuilder verbs) => verbs.With(
-        new GraftVerb("path", "List the configuration files. The first one takes precedence") { Examples = ["graft config path"] },
-        async (run, _) =>
-        {
-            (string Path, string For)[] all =
-            [
-                .. verbs.FilesOf(run, SettingUse.Commands).Select(static path => (path, "commands")),
-                .. verbs.FilesOf(run, SettingUse.Nodes).Select(static path => (path, "start")),
-            ];
-            await run.Terminal.Out.WriteAsync(run.IsJson
-                ? JsonText.OfKind("ConfigPaths", json =>
-                {
-                    json.WriteStartArray("files");
-                    foreach ((string path, string use) in all)
-                    {
-                        json.WriteStartObject();
-                        json.WriteString("path", Path.GetFullPath(path));
-                        json.WriteString("for", use);
-                        json.WriteBoolean("exists", File.Exists(path));
-                        json.WriteEndObject();
-                    }
+    private static GraftVerb Paths(VerbBuilder verbs) =>
+        verbs.With(
+            new GraftVerb("path", "List the configuration files. The first one takes precedence")
+            {
+                Examples = ["graft config path"],
+            },
+            async (run, _) =>
+            {
+                (string Path, string For)[] all =
+                [
+                    .. verbs.FilesOf(run, SettingUse.Commands).Select(static path => (path, "commands")),
+                    .. verbs.FilesOf(run, SettingUse.Nodes).Select(static path => (path, "start")),
+                ];
+                await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("ConfigPaths", json =>
+                        {
+                            json.WriteStartArray("files");
+                            foreach ((string path, string use) in all)
+                            {
+                                json.WriteStartObject();
+                                json.WriteString("path", Path.GetFullPath(path));
+                                json.WriteString("for", use);
+                                json.WriteBoolean("exists", File.Exists(path));
+                                json.WriteEndObject();
+                            }
 
-                    json.WriteEndArray();
-                })
-                : run.Shape.Of(["for", "file", "state"], all.Select(static row => (IReadOnlyList<string>)[row.For, row.Path, File.Exists(row.Path) ? "read" : "isn't there"])));
-            return 0;
-        });
+                            json.WriteEndArray();
+                        }) : run.Shape.Of(["for", "file", "state"], all.Select(static row => (IReadOnlyList<string>)[row.For, row.Path, File.Exists(row.Path) ? "read" : "isn't there"])));
+                return 0;
+            }
+        );
 
     private static GraftVerb Use(VerbBuilder verbs)
     {
-        var name = new Argument<string?>("context") { Description = "The context. Without it, the command lists all", Arity = ArgumentArity.ZeroOrOne };
-        name.CompletionSources.Add(_ => verbs.ContextNames().Select(static each => new System.CommandLine.Completions.CompletionItem(each)));
+        var name = new Argument<string?>("context")
+        {
+            Description = "The context. Without it, the command lists all",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        name.CompletionSources.Add(_ =>
+            verbs.ContextNames().Select(static each => new System.CommandLine.Completions.CompletionItem(each))
+        );
         Option<bool> dryRun = DryRun();
         return verbs.With(
             new GraftVerb(VerbNames.UseContext, "Choose the context for the next commands")
             {
-                Arguments = { name }, Options = { dryRun }, Examples = ["graft config use-context", "graft config use-context production"],
+                Arguments = { name },
+                Options = { dryRun },
+                Examples = ["graft config use-context", "graft config use-context production"],
             },
             async (run, _) =>
             {
-                Dictionary<string, Dictionary<string, FoundSetting>> all = run.Settings.Files.SelectMany(static file => file.Contexts)
-                    .GroupBy(static pair => pair.Key, StringComparer.Ordinal).ToDictionary(static same => same.Key, static same => same.First().Value, StringComparer.Ordinal);
+                Dictionary<string, Dictionary<string, FoundSetting>> all = run
+                    .Settings.Files.SelectMany(static file => file.Contexts)
+                    .GroupBy(static pair => pair.Key, StringComparer.Ordinal)
+                    .ToDictionary(static same => same.Key, static same => same.First().Value, StringComparer.Ordinal);
                 if (run.Typed.GetValue(name) is not { } chosen)
                 {
                     await run.Terminal.Out.WriteAsync(List(run, all));
@@ -151,15 +195,25 @@ internal static class ConfigVerb
 
                 if (!all.ContainsKey(chosen))
                 {
-                    throw new FailureException(new Failure(FailureCode.Usage, $"there is no context '{chosen}'")
-                    {
-                        Facts = [all.Count > 0 ? $"contexts: {string.Join(", ", all.Keys.Order(StringComparer.Ordinal))}" : "there is none yet"],
-                        Hints = [$"graft config {VerbNames.SetContext} {chosen} -c HOST:PORT"],
-                    });
+                    throw new FailureException(
+                        new Failure(FailureCode.Usage, $"there is no context '{chosen}'")
+                        {
+                            Facts =
+                            [
+                                all.Count > 0
+                                    ? $"contexts: {string.Join(", ", all.Keys.Order(StringComparer.Ordinal))}"
+                                    : "there is none yet",
+                            ],
+                            Hints = [$"graft config {VerbNames.SetContext} {chosen} -c HOST:PORT"],
+                        }
+                    );
                 }
 
-                return await WriteAsync(run, run.Typed.GetValue(dryRun), $"commands mean {chosen}", text => ContextEditor.Use(text, chosen));
-            });
+                return await WriteAsync(run, run.Typed.GetValue(dryRun), $"commands mean {chosen}", text =>
+                    ContextEditor.Use(text, chosen)
+                );
+            }
+        );
     }
 
     private static GraftVerb Set(VerbBuilder verbs)
@@ -182,18 +236,40 @@ internal static class ConfigVerb
             async (run, _) =>
             {
                 string context = run.Typed.GetValue(name)!;
-                Dictionary<string, string> values = run.Settings.Files.Select(file => file.Contexts.GetValueOrDefault(context)).FirstOrDefault(static found => found is not null)
-                    ?.ToDictionary(static pair => pair.Key, static pair => ValueOf(SettingCatalog.Find(pair.Key)!, pair.Value.Value), StringComparer.Ordinal) ?? [];
-                (Setting Setting, string Value)[] typed = [.. SettingCatalog.All.Where(static setting => setting is { IsOfCluster: true, IsSecret: false }).Select(setting => (setting, Typed(run, setting))).Where(static row => row.Item2 is not null).Select(static row => (row.setting, row.Item2!))];
+                Dictionary<string, string> values = run.Settings.Files.Select(file =>
+                        file.Contexts.GetValueOrDefault(context)
+                    )
+                    .FirstOrDefault(static found => found is not null)
+                    ?.ToDictionary(
+                        static pair => pair.Key,
+                        static pair => ValueOf(SettingCatalog.Find(pair.Key)!, pair.Value.Value),
+                        StringComparer.Ordinal
+                    )
+                    ?? [];
+                (Setting Setting, string Value)[] typed =
+                [
+                    .. SettingCatalog
+                        .All.Where(static setting => setting is { IsOfCluster: true, IsSecret: false })
+                        .Select(setting => (setting, Typed(run, setting)))
+                        .Where(static row => row.Item2 is not null)
+                        .Select(static row => (row.setting, row.Item2!)),
+                ];
                 if (typed.Length == 0)
                 {
-                    throw Failure.Usage("expected what to save, such as -c HOST:PORT", $"graft help config {VerbNames.SetContext}");
+                    throw Failure.Usage(
+                        "expected what to save, such as -c HOST:PORT",
+                        $"graft help config {VerbNames.SetContext}"
+                    );
                 }
 
                 foreach ((Setting setting, string value) in typed)
                 {
                     // New credentials replace the previous ones.
-                    foreach (Setting other in SettingCatalog.All.Where(other => setting.Group != SettingGroup.Single && other.Group == setting.Group))
+                    foreach (
+                        Setting other in SettingCatalog.All.Where(other =>
+                            setting.Group != SettingGroup.Single && other.Group == setting.Group
+                        )
+                    )
                     {
                         values.Remove(other.Key);
                     }
@@ -204,13 +280,18 @@ internal static class ConfigVerb
                     values[setting.Key] = setting.IsPath ? Path.GetFullPath(value) : value;
                 }
 
-                return await WriteAsync(run, run.Typed.GetValue(dryRun), $"saved {context}", text => ContextEditor.Set(text, context, values));
-            });
+                return await WriteAsync(run, run.Typed.GetValue(dryRun), $"saved {context}", text =>
+                    ContextEditor.Set(text, context, values)
+                );
+            }
+        );
     }
 
     private static async Task<int> WriteAsync(Invocation run, bool isDryRun, string what, Func<string, string> change)
     {
-        string path = run.Typed.GetValue<string?>("--config") ?? run.Terminal.Variable(ConfigFiles.Variable) ?? ConfigFiles.OfUser(run.Terminal)
+        string path = run.Typed.GetValue<string?>("--config")
+            ?? run.Terminal.Variable(ConfigFiles.Variable)
+            ?? ConfigFiles.OfUser(run.Terminal)
             ?? throw Failure.Usage("HOME isn't set, so graft can't find your files", "--config FILE names one");
         string changed = change(File.Exists(path) ? await File.ReadAllTextAsync(path, CancellationToken.None) : "");
 
@@ -221,14 +302,15 @@ internal static class ConfigVerb
             await NewFile.ReplaceAsync(path, changed, followsLink: true);
         }
 
-        await run.Terminal.Out.WriteAsync(run.IsJson
-            ? JsonText.OfKind("ConfigChanged", json =>
-            {
-                json.WriteString("path", path);
-                json.WriteBoolean("dryRun", isDryRun);
-            })
+        await run.Terminal.Out.WriteAsync(
+            run.IsJson ? JsonText.OfKind("ConfigChanged", json =>
+                {
+                    json.WriteString("path", path);
+                    json.WriteBoolean("dryRun", isDryRun);
+                })
             : isDryRun ? $"{changed}\nnothing was changed; this would be {ConfigFiles.Show(path, run.Terminal)}\n"
-            : $"{what}; {ConfigFiles.Show(path, run.Terminal)}\n");
+            : $"{what}; {ConfigFiles.Show(path, run.Terminal)}\n"
+        );
         return 0;
     }
 
@@ -260,12 +342,20 @@ internal static class ConfigVerb
             ? "there is no context yet; graft config set-context NAME -c HOST:PORT makes one\n"
             : run.Shape.Of(
                 ["context", "cluster", "login"],
-                all.Select(row => (IReadOnlyList<string>)
-                [
-                    $"{row.Key}{(row.Key == current ? " *" : "")}",
-                    row.Value.TryGetValue(SettingCatalog.Cluster.Key, out FoundSetting cluster) ? cluster.Value : "-",
-                    row.Value.Where(static pair => SettingCatalog.Find(pair.Key)!.Group == SettingGroup.Login).Select(static pair => $"{pair.Key} {pair.Value.Value}").FirstOrDefault() ?? "-",
-                ]));
+                all.Select(row =>
+                    (IReadOnlyList<string>)
+                        [
+                            $"{row.Key}{(row.Key == current ? " *" : "")}",
+                            row.Value.TryGetValue(SettingCatalog.Cluster.Key, out FoundSetting cluster)
+                                ? cluster.Value
+                                : "-",
+                            row.Value.Where(static pair => SettingCatalog.Find(pair.Key)!.Group == SettingGroup.Login)
+                                .Select(static pair => $"{pair.Key} {pair.Value.Value}")
+                                .FirstOrDefault()
+                                ?? "-",
+                        ]
+                )
+            );
     }
 
     private static string One(Invocation run, Setting setting, FoundSetting? found, FoundSetting[] places)
@@ -284,7 +374,9 @@ internal static class ConfigVerb
             $"  variable  {setting.Variable}",
             $"  file      {(setting.IsSecret ? "no: a secret isn't written there" : $"{setting.Key}: ...")}",
             $"  default   {(setting.Default.Length > 0 ? setting.Default : "-")}",
-            .. places.Where(place => found is { } winner && place != winner).Select(place => $"  not used  {(setting.IsSecret ? "***" : place.Value)}, from {place.Source}"),
+            .. places
+                .Where(place => found is { } winner && place != winner)
+                .Select(place => $"  not used  {(setting.IsSecret ? "***" : place.Value)}, from {place.Source}"),
         ];
         return $"{string.Join('\n', lines)}\n";
     }
@@ -292,7 +384,14 @@ internal static class ConfigVerb
     private static void Write(Utf8JsonWriter json, Setting setting, FoundSetting? found)
     {
         json.WriteString("key", setting.Key);
-        json.WriteString("value", found is { } said ? setting.IsSecret ? "***" : ValueOf(setting, said.Value) : setting.Default);
+        json.WriteString(
+            "value",
+            found is { } said
+                ? setting.IsSecret
+                    ? "***"
+                    : ValueOf(setting, said.Value)
+                : setting.Default
+        );
         json.WriteString("source", found?.Source ?? "default");
         json.WriteString("default", setting.Default);
         json.WriteString("flag", setting.Flag);
@@ -300,29 +399,51 @@ internal static class ConfigVerb
     }
 
     private static (Setting Setting, FoundSetting? Found)[] Read(Invocation run, VerbBuilder verbs, bool isNode) =>
-        [.. SettingCatalog.All.Where(setting => !isNode || setting.Use.HasFlag(SettingUse.Nodes)).Select(setting => (setting, Find(run, verbs, setting, isNode)))];
+        [
+            .. SettingCatalog
+                .All.Where(setting => !isNode || setting.Use.HasFlag(SettingUse.Nodes))
+                .Select(setting => (setting, Find(run, verbs, setting, isNode))),
+        ];
 
     private static FoundSetting? Find(Invocation run, VerbBuilder verbs, Setting setting, bool isNode) =>
-        Typed(run, setting) is { } typed ? new FoundSetting(typed, setting.Flag) : SettingsFor(run, verbs, setting, isNode).Find(setting);
+        Typed(run, setting) is { } typed
+            ? new FoundSetting(typed, setting.Flag)
+            : SettingsFor(run, verbs, setting, isNode).Find(setting);
 
-    private static FoundSetting[] Sources(Invocation run, VerbBuilder verbs, Setting setting, bool isNode) => [.. SettingsFor(run, verbs, setting, isNode).FindAll(setting)];
+    private static FoundSetting[] Sources(Invocation run, VerbBuilder verbs, Setting setting, bool isNode) =>
+        [.. SettingsFor(run, verbs, setting, isNode).FindAll(setting)];
 
     // For a node-only setting, use the value that graft start would use in this directory.
     private static Settings SettingsFor(Invocation run, VerbBuilder verbs, Setting setting, bool isNode) =>
         isNode || !setting.Use.HasFlag(SettingUse.Commands) ? verbs.SettingsOfNodes(run) : run.Settings;
 
     private static string? Typed(Invocation run, Setting setting) =>
-        run.Typed.RootCommandResult.Command.Options.FirstOrDefault(option => option.Name == setting.Flag) is { } flag && run.Typed.GetResult(flag) is { Implicit: false } result
-            ? result.Tokens.Count > 0 ? string.Join(',', result.Tokens.Select(static token => token.Value)) : "true"
+        run.Typed.RootCommandResult.Command.Options.FirstOrDefault(option => option.Name == setting.Flag) is { } flag
+        && run.Typed.GetResult(flag) is { Implicit: false } result
+            ? result.Tokens.Count > 0
+                ? string.Join(',', result.Tokens.Select(static token => token.Value))
+                : "true"
             : null;
 
-    private static string Display(Setting setting, FoundSetting? found) => found is { } said
-        ? setting.IsSecret ? "***" : ValueOf(setting, said.Value)
-        : setting.Default.Length > 0 ? setting.Default : "-";
+    private static string Display(Setting setting, FoundSetting? found) =>
+        found is { } said
+            ? setting.IsSecret
+                ? "***"
+                : ValueOf(setting, said.Value)
+            : setting.Default.Length > 0
+                ? setting.Default
+                : "-";
 
-    private static string ValueOf(Setting setting, string value) => setting.IsSwitch ? value is "1" or "true" ? "true" : "false" : value;
+    private static string ValueOf(Setting setting, string value) =>
+        setting.IsSwitch
+            ? value is "1" or "true"
+                ? "true"
+                : "false"
+            : value;
 
-    private static Option<bool> OfNode() => new("--node") { Description = "Settings of a node that you would start in this directory" };
+    private static Option<bool> OfNode() =>
+        new("--node") { Description = "Settings of a node that you would start in this directory" };
 
-    private static Option<bool> DryRun() => new("--dry-run") { Description = "Print the new configuration file, and change nothing" };
+    private static Option<bool> DryRun() =>
+        new("--dry-run") { Description = "Print the new configuration file, and change nothing" };
 }

@@ -12,14 +12,28 @@ internal static class ConfirmationPrompt
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <exception cref="FailureException">The action was not confirmed, and nothing is changed.</exception>
     internal static Task ConfirmAsync(
-        Invocation run, string question, Failure refusal, CancellationToken cancellation) =>
-        ConfirmAsync(run, $"{question} [y/N] ", static answer => answer is "y" or "Y" or "yes", refusal, cancellation);
+        Invocation run,
+        string question,
+        Failure refusal,
+        CancellationToken cancellation
+    ) => ConfirmAsync(run, $"{question} [y/N] ", static answer => answer is "y" or "Y" or "yes", refusal, cancellation);
 
     /// <summary>Asks the user to confirm by typing a specific word, which is hard to do by accident.</summary>
-    internal static Task ConfirmWithWordAsync(Invocation run, string question, string word, Failure refusal, CancellationToken cancellation) =>
-        ConfirmAsync(run, $"{question}: ", answer => answer?.Trim() == word, refusal, cancellation);
+    internal static Task ConfirmWithWordAsync(
+        Invocation run,
+        string question,
+        string word,
+        Failure refusal,
+        CancellationToken cancellation
+    ) => ConfirmAsync(run, $"{question}: ", answer => answer?.Trim() == word, refusal, cancellation);
 
-    private static async Task ConfirmAsync(Invocation run, string question, Predicate<string?> isMeant, Failure refusal, CancellationToken cancellation)
+    private static async Task ConfirmAsync(
+        Invocation run,
+        string question,
+        Predicate<string?> isMeant,
+        Failure refusal,
+        CancellationToken cancellation
+    )
     {
         if (run.Terminal.IsInputTerminal && !run.IsJson)
         {

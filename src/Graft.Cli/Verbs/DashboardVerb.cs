@@ -38,17 +38,17 @@ internal static class DashboardVerb
                 string? link = isServed ? await FindLinkAsync(run, http, cancellation) : null;
                 string root = $"{(run.Tls is null ? "http" : "https")}://{http.Node}/";
                 string address = $"{root}{Page}{(link is null ? "" : $"#/login?t={link}")}";
-                await run.Terminal.Out.WriteAsync(run.IsJson
-                    ? JsonText.OfKind("Dashboard", json =>
-                    {
-                        json.WriteString("url", address);
-                        json.WriteBoolean("served", isServed);
-                    })
-                    : $"{address}\n");
+                await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Dashboard", json =>
+                        {
+                            json.WriteString("url", address);
+                            json.WriteBoolean("served", isServed);
+                        }) : $"{address}\n");
                 if (!isServed)
                 {
-                    run.Inform($"{http.Node} was started with --ui off, or with an older version. "
-                        + $"In a terminal: {run.Terminal.Name} status --watch");
+                    run.Inform(
+                        $"{http.Node} was started with --ui off, or with an older version. "
+                            + $"In a terminal: {run.Terminal.Name} status --watch"
+                    );
                 }
                 else if (run.Typed.GetValue(opens))
                 {
@@ -56,15 +56,21 @@ internal static class DashboardVerb
                 }
 
                 return 0;
-            });
+            }
+        );
     }
 
     private static async Task<bool> IsServedAsync(NodeHttp http, CancellationToken cancellation)
     {
         try
         {
-            using HttpResponseMessage answer =
-                await http.SendAsync(HttpMethod.Get, Page, null, cancellation, needsLogin: false);
+            using HttpResponseMessage answer = await http.SendAsync(
+                HttpMethod.Get,
+                Page,
+                null,
+                cancellation,
+                needsLogin: false
+            );
             return true;
         }
         catch (FailureException refused) when (refused.Failure.Code is FailureCode.Incompatible or FailureCode.Auth)
@@ -84,13 +90,17 @@ internal static class DashboardVerb
 
         try
         {
-            using HttpResponseMessage answer =
-                await http.SendAsync(HttpMethod.Post, "api/v1/login/link", null, cancellation);
+            using HttpResponseMessage answer = await http.SendAsync(
+                HttpMethod.Post,
+                "api/v1/login/link",
+                null,
+                cancellation
+            );
             using JsonDocument made = JsonDocument.Parse(await answer.Content.ReadAsStringAsync(cancellation));
             return made.RootElement.GetProperty("link").GetString();
         }
-        catch (FailureException refused) when (
-            run.Credential is null && refused.Failure.Code is FailureCode.Auth or FailureCode.NoQuorum)
+        catch (FailureException refused)
+            when (run.Credential is null && refused.Failure.Code is FailureCode.Auth or FailureCode.NoQuorum)
         {
             return null;
         }
@@ -101,7 +111,8 @@ internal static class DashboardVerb
         try
         {
             using LoginPage? page = hasLogin
-                ? LoginPage.Write(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), address) : null;
+                ? LoginPage.Write(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), address)
+                : null;
             var opening = new ProcessStartInfo(page?.Path ?? address) { UseShellExecute = true };
             using Process? browser = Process.Start(opening);
             await (page is null ? Task.CompletedTask : Task.Delay(BrowserStart, run.Terminal.Time, cancellation));
@@ -110,8 +121,8 @@ internal static class DashboardVerb
         {
             // Ctrl+C: the user chose not to wait any longer for the browser.
         }
-        catch (Exception missing) when (
-            missing is Win32Exception or InvalidOperationException or IOException or UnauthorizedAccessException)
+        catch (Exception missing)
+            when (missing is Win32Exception or InvalidOperationException or IOException or UnauthorizedAccessException)
         {
             run.Inform("no browser could be opened here; copy the address");
         }

@@ -11,11 +11,27 @@ internal static class DemoVerb
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var nodes = new Option<int?>("--nodes") { Description = $"How many nodes, 1 to {NodesMax} (default 3)", HelpName = "count" };
-        var seconds = new Option<double?>("--seconds") { Description = "End after this time. Without it, q or Ctrl+C ends the demo", HelpName = "count" };
+        var nodes = new Option<int?>("--nodes")
+        {
+            Description = $"How many nodes, 1 to {NodesMax} (default 3)",
+            HelpName = "count",
+        };
+        var seconds = new Option<double?>("--seconds")
+        {
+            Description = "End after this time. Without it, q or Ctrl+C ends the demo",
+            HelpName = "count",
+        };
         var keep = new Option<bool>("--keep") { Description = "Keep the data at the end" };
-        var data = new Option<string?>("--data") { Description = "Keep the data in this directory. The next demo with it continues there", HelpName = "dir" };
-        var port = new Option<int?>("--port") { Description = "Port of the first node; the others have the next ones. 0 takes any free port (default 8080)", HelpName = "port" };
+        var data = new Option<string?>("--data")
+        {
+            Description = "Keep the data in this directory. The next demo with it continues there",
+            HelpName = "dir",
+        };
+        var port = new Option<int?>("--port")
+        {
+            Description = "Port of the first node; the others have the next ones. 0 takes any free port (default 8080)",
+            HelpName = "port",
+        };
         var verb = new GraftVerb("demo", "Try a local cluster of 3 nodes with sample data", VerbGroup.Start)
         {
             Options = { nodes, port, seconds, keep, data },
@@ -50,19 +66,33 @@ internal static class DemoVerb
             bool keeps = run.Typed.GetValue(keep) || directory is not null;
             directory ??= Directory.CreateTempSubdirectory("graft-demo-").FullName;
             var demo = new DemoRun(run, directory, count, first, keeps);
-            await RunAsync(run, demo, run.IsNonInteractive, length is { } bounded ? TimeSpan.FromSeconds(bounded) : null, cancellation);
+            await RunAsync(
+                run,
+                demo,
+                run.IsNonInteractive,
+                length is { } bounded ? TimeSpan.FromSeconds(bounded) : null,
+                cancellation
+            );
             if (!run.IsJson)
             {
-                await run.Terminal.Out.WriteAsync(keeps
-                    ? $"Stopped. The data is in {directory}; go on with: graft demo --data {directory}\n"
-                    : "Stopped. Data removed. Keep it next time: graft demo --keep\n");
+                await run.Terminal.Out.WriteAsync(
+                    keeps
+                        ? $"Stopped. The data is in {directory}; go on with: graft demo --data {directory}\n"
+                        : "Stopped. Data removed. Keep it next time: graft demo --keep\n"
+                );
             }
 
             return 0;
         });
     }
 
-    private static async Task RunAsync(Invocation run, DemoRun demo, bool noInput, TimeSpan? length, CancellationToken cancellation)
+    private static async Task RunAsync(
+        Invocation run,
+        DemoRun demo,
+        bool noInput,
+        TimeSpan? length,
+        CancellationToken cancellation
+    )
     {
         await using (demo)
         {
@@ -77,7 +107,9 @@ internal static class DemoVerb
             {
                 if (!cancellation.IsCancellationRequested)
                 {
-                    throw new FailureException(new Failure(FailureCode.Error, "the demo didn't get up") { Facts = [thrown.Message] });
+                    throw new FailureException(
+                        new Failure(FailureCode.Error, "the demo didn't get up") { Facts = [thrown.Message] }
+                    );
                 }
             }
         }

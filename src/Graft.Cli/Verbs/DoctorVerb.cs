@@ -7,8 +7,16 @@ internal static class DoctorVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var data = new Option<string[]>("--data") { Description = "Check a node's data directory too. Without -c, check only that; may be repeated", HelpName = "dir" };
-        var age = new Option<string?>("--backup-age") { Description = "Warn if the last backup is older (default 2d); off if you don't use graft backup", HelpName = "time" };
+        var data = new Option<string[]>("--data")
+        {
+            Description = "Check a node's data directory too. Without -c, check only that; may be repeated",
+            HelpName = "dir",
+        };
+        var age = new Option<string?>("--backup-age")
+        {
+            Description = "Warn if the last backup is older (default 2d); off if you don't use graft backup",
+            HelpName = "time",
+        };
         var keyTime = new Option<string?>(ForeignKeyChecks.Option)
         {
             Description = "How long to search for orphaned rows (default 10s); off skips the check of foreign keys",
@@ -18,7 +26,12 @@ internal static class DoctorVerb
         var verb = new GraftVerb("doctor", "Check the cluster, and say what to do", VerbGroup.Safety)
         {
             Options = { data, age, keyTime, strict },
-            Examples = ["graft doctor", "graft doctor --data graft-data/127.0.0.1-8080", "graft doctor -q --strict || alert"],
+            Examples =
+            [
+                "graft doctor",
+                "graft doctor --data graft-data/127.0.0.1-8080",
+                "graft doctor -q --strict || alert",
+            ],
             Remarks = ["It changes nothing. The exit code is 8 if you have to do something."],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
@@ -27,15 +40,19 @@ internal static class DoctorVerb
             {
                 null => TimeSpan.FromDays(2),
                 "off" => null,
-                var typed => Durations.TryParse(typed, out TimeSpan length) ? length : throw Failure.Usage($"--backup-age: expected a time such as 24h or 7d, or off, found '{typed}'"),
+                var typed => Durations.TryParse(typed, out TimeSpan length)
+                    ? length
+                    : throw Failure.Usage($"--backup-age: expected a time such as 24h or 7d, or off, found '{typed}'"),
             };
             TimeSpan? keyLimit = run.Typed.GetValue(keyTime) switch
             {
                 null => TimeSpan.FromSeconds(10),
                 "off" => null,
-                var typed => Durations.TryParse(typed, out TimeSpan length) && length > TimeSpan.Zero ? length
+                var typed => Durations.TryParse(typed, out TimeSpan length) && length > TimeSpan.Zero
+                    ? length
                     : throw Failure.Usage(
-                        $"{ForeignKeyChecks.Option}: expected a time such as 30s or 5m, or off, found '{typed}'"),
+                        $"{ForeignKeyChecks.Option}: expected a time such as 30s or 5m, or off, found '{typed}'"
+                    ),
             };
             string[] directories = run.Typed.GetValue(data) ?? [];
             var checks = new Checks();
@@ -55,14 +72,12 @@ internal static class DoctorVerb
 
             int failures = checks.Count(CheckLevel.Fail);
             int warnings = checks.Count(CheckLevel.Warn);
-            await run.Terminal.ShowAsync(run.IsJson
-                ? JsonText.OfKind("Diagnosis", json =>
-                {
-                    json.WriteNumber("failures", failures);
-                    json.WriteNumber("warnings", warnings);
-                    checks.WriteJson(json);
-                })
-                : $"{checks}\n{checks.Count(CheckLevel.Ok)} ok, {Words.Count(warnings, "warning")}, {Words.Count(failures, "failure")}\n");
+            await run.Terminal.ShowAsync(run.IsJson ? JsonText.OfKind("Diagnosis", json =>
+                    {
+                        json.WriteNumber("failures", failures);
+                        json.WriteNumber("warnings", warnings);
+                        checks.WriteJson(json);
+                    }) : $"{checks}\n{checks.Count(CheckLevel.Ok)} ok, {Words.Count(warnings, "warning")}, {Words.Count(failures, "failure")}\n");
             return failures > 0 || (warnings > 0 && run.Typed.GetValue(strict)) ? (int)FailureCode.Findings : 0;
         });
     }

@@ -8,7 +8,11 @@ internal static class DumpVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var tables = new Argument<string[]>("table") { Description = "Print only these tables (default: all)", Arity = ArgumentArity.ZeroOrMore };
+        var tables = new Argument<string[]>("table")
+        {
+            Description = "Print only these tables (default: all)",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
         var stale = new Option<bool>("--stale-ok") { Description = "Copy what one node has, even without a majority" };
         var verb = new GraftVerb("dump", "Print the database as SQL", VerbGroup.Safety)
         {

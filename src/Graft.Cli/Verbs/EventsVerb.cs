@@ -8,44 +8,59 @@ internal static class EventsVerb
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    internal static GraftVerb Build(VerbBuilder verbs) => verbs.Calling(
-        new GraftVerb("events", "Show elections, changes of members and alarms as they happen", VerbGroup.Administration)
-        {
-            Examples = ["graft events", "graft events --json | jq .event"],
-            Remarks =
-            [
-                "They come from the node of -c, and from another one if that ends. Ctrl+C ends",
-                "the command, or --timeout if you add it.",
-            ],
-        },
-        async (run, connection, cancellation) =>
-        {
-            using var end = new FollowCancellation(run, cancellation);
-            IReadOnlyList<Network.NodeAddress> nodes = await Backup.NodesAsync(run, connection, end.Token);
-            while (true)
+    internal static GraftVerb Build(VerbBuilder verbs) =>
+        verbs.Calling(
+            new GraftVerb(
+                "events",
+                "Show elections, changes of members and alarms as they happen",
+                VerbGroup.Administration
+            )
             {
-                try
+                Examples = ["graft events", "graft events --json | jq .event"],
+                Remarks =
+                [
+                    "They come from the node of -c, and from another one if that ends. Ctrl+C ends",
+                    "the command, or --timeout if you add it.",
+                ],
+            },
+            async (run, connection, cancellation) =>
+            {
+                using var end = new FollowCancellation(run, cancellation);
+                IReadOnlyList<Network.NodeAddress> nodes = await Backup.NodesAsync(run, connection, end.Token);
+                while (true)
                 {
-                    using var http = new NodeHttp(run, nodes);
-                    using HttpResponseMessage answer = await http.SendAsync(
-                        HttpMethod.Get, "api/v1/events", null, end.Token);
-                    end.HasAnswer = true;
-                    await FollowAsync(run, await answer.Content.ReadAsStreamAsync(end.Token), end.Token);
-                    run.Inform($"{http.Node} has ended the stream; asking again");
-                }
-                catch (Exception broken) when (broken is IOException or HttpRequestException && !Terminal.IsClosedOutput(broken))
-                {
-                    run.Inform("the connection broke off; asking again");
-                }
-                catch (Exception ended) when (ended is OperationCanceledException or FailureException { Failure.Code: FailureCode.Interrupted })
-                {
-                    return end.Code();
-                }
+                    try
+                    {
+                        using var http = new NodeHttp(run, nodes);
+                        using HttpResponseMessage answer = await http.SendAsync(
+                            HttpMethod.Get,
+                            "api/v1/events",
+                            null,
+                            end.Token
+                        );
+                        end.HasAnswer = true;
+                        await FollowAsync(run, await answer.Content.ReadAsStreamAsync(end.Token), end.Token);
+                        run.Inform($"{http.Node} has ended the stream; asking again");
+                    }
+                    catch (Exception broken)
+                        when (broken is IOException or HttpRequestException && !Terminal.IsClosedOutput(broken))
+                    {
+                        run.Inform("the connection broke off; asking again");
+                    }
+                    catch (Exception ended)
+                        when (ended
+                                is OperationCanceledException
+                                    or FailureException { Failure.Code: FailureCode.Interrupted }
+                        )
+                    {
+                        return end.Code();
+                    }
 
-                await Task.Delay(Pause, run.Terminal.Time, end.Token)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    await Task.Delay(Pause, run.Terminal.Time, end.Token)
+                        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                }
             }
-        });
+        );
 
     /// <summary>Formats an event as one line, or returns an empty string if it is of no interest to users.</summary>
     internal static string Line(DateTimeOffset now, string name, JsonElement data)
@@ -53,13 +68,16 @@ internal static class EventsVerb
         string text = name switch
         {
             "hello" => $"listening to {data.GetProperty("address").GetString()}",
-            "raft" when data.GetProperty("leader").GetString() is { } leader => $"{leader} leads in term {data.GetProperty("term")}; members since index {data.GetProperty("members_index")}",
+            "raft" when data.GetProperty("leader").GetString() is { } leader =>
+                $"{leader} leads in term {data.GetProperty("term")}; members since index {data.GetProperty("members_index")}",
             "raft" => $"nobody leads; term {data.GetProperty("term")}",
             "alert" => $"ALARM {data.GetProperty("kind").GetString()}: {data.GetProperty("message").GetString()}",
             "resync" => "events may have been missed",
             _ => "",
         };
-        return text.Length == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"{now.UtcDateTime:HH:mm:ss}  {TextTable.Clean(text)}\n");
+        return text.Length == 0
+            ? ""
+            : string.Create(CultureInfo.InvariantCulture, $"{now.UtcDateTime:HH:mm:ss}  {TextTable.Clean(text)}\n");
     }
 
     private static async Task FollowAsync(Invocation run, Stream stream, CancellationToken cancellation)
@@ -75,13 +93,17 @@ internal static class EventsVerb
             else if (line.StartsWith("data: ", StringComparison.Ordinal))
             {
                 using JsonDocument data = JsonDocument.Parse(line["data: ".Length..]);
-                await run.Terminal.Data.WriteAsync(!run.IsJson ? Line(run.Terminal.Time.GetUtcNow(), name, data.RootElement) : JsonText.OfKind("Event", json =>
-                {
-                    json.WriteString("event", name);
-                    json.WriteString("time", run.Terminal.Time.GetUtcNow().UtcDateTime);
-                    json.WritePropertyName("data");
-                    data.RootElement.WriteTo(json);
-                }));
+                await run.Terminal.Data.WriteAsync(
+                    !run.IsJson
+                        ? Line(run.Terminal.Time.GetUtcNow(), name, data.RootElement)
+                        : JsonText.OfKind("Event", json =>
+                        {
+                            json.WriteString("event", name);
+                            json.WriteString("time", run.Terminal.Time.GetUtcNow().UtcDateTime);
+                            json.WritePropertyName("data");
+                            data.RootElement.WriteTo(json);
+                        })
+                );
             }
         }
     }

@@ -10,12 +10,12 @@ internal static class ExecVerb
 {
     internal const string Name = "exec";
 
-    private static readonly Argument<string[]> Words =
-        TrailingArguments.NewArgument("The command and its arguments");
+    private static readonly Argument<string[]> Words = TrailingArguments.NewArgument("The command and its arguments");
 
     private static readonly Option<string?> Data = new("--data")
     {
-        Description = "The data directory of this machine's node (default: the one below graft-data)", HelpName = "dir",
+        Description = "The data directory of this machine's node (default: the one below graft-data)",
+        HelpName = "dir",
     };
 
     /// <summary>
@@ -31,11 +31,7 @@ internal static class ExecVerb
         {
             Arguments = { Words },
             Options = { Data },
-            Examples =
-            [
-                "graft exec -- python manage.py migrate",
-                "graft exec -- sqlite3 db.sqlite3",
-            ],
+            Examples = ["graft exec -- python manage.py migrate", "graft exec -- sqlite3 db.sqlite3"],
             Remarks =
             [
                 "The command may write to the program's databases: its commits are replicated",
@@ -65,15 +61,19 @@ internal static class ExecVerb
                 return 0;
             case ExecOutcome.NotStarted:
                 var failure = new Failure(FailureCode.Error, "the command didn't start") { Facts = [reply.Text] };
-                await (run.IsJson
-                    ? run.Terminal.Error.WriteAsync(FailureText.ForScripts(failure))
-                    : run.Terminal.ReportFailureAsync(failure));
+                await (
+                    run.IsJson
+                        ? run.Terminal.Error.WriteAsync(FailureText.ForScripts(failure))
+                        : run.Terminal.ReportFailureAsync(failure)
+                );
                 return reply.ExitCode;
             default:
-                throw new FailureException(new Failure(FailureCode.Error, "the command didn't run to its end")
-                {
-                    Facts = [reply.Text.TrimEnd('.')],
-                });
+                throw new FailureException(
+                    new Failure(FailureCode.Error, "the command didn't run to its end")
+                    {
+                        Facts = [reply.Text.TrimEnd('.')],
+                    }
+                );
         }
     }
 
@@ -81,7 +81,8 @@ internal static class ExecVerb
     private static string Find(string? data)
     {
         const string Folder = "graft-data";
-        string[] folders = data is not null ? [data]
+        string[] folders =
+            data is not null ? [data]
             : Directory.Exists(Folder) ? [.. Directory.EnumerateDirectories(Folder, "*", new EnumerationOptions())]
             : [];
         string[] found = [.. folders.Where(static each => File.Exists(ExecEndpoint.PathIn(each)))];
@@ -92,28 +93,41 @@ internal static class ExecVerb
 
         throw found.Length == 0 && Array.Find([.. folders, Folder], IsInaccessible) is { } closed
             ? NotAllowed(closed)
-            : new FailureException(new Failure(
-                FailureCode.Unreachable,
-                found.Length > 1 ? $"{found.Length} nodes have their data here" : "no node of graft run was found")
-            {
-                Facts =
-                [
-                    data is null ? $"looked below {Path.GetFullPath(Folder)}" : $"looked in {Path.GetFullPath(data)}",
-                    "--data names the directory that graft run has printed at its start",
-                ],
-                Hints = [$"graft exec --data {(found.Length > 0 ? found[0] : "DIR")} -- COMMAND"],
-            });
+            : new FailureException(
+                new Failure(
+                    FailureCode.Unreachable,
+                    found.Length > 1 ? $"{found.Length} nodes have their data here" : "no node of graft run was found"
+                )
+                {
+                    Facts =
+                    [
+                        data is null
+                            ? $"looked below {Path.GetFullPath(Folder)}"
+                            : $"looked in {Path.GetFullPath(data)}",
+                        "--data names the directory that graft run has printed at its start",
+                    ],
+                    Hints = [$"graft exec --data {(found.Length > 0 ? found[0] : "DIR")} -- COMMAND"],
+                }
+            );
     }
 
     // The data directory's permissions exclude all other users.
     private static FailureException NotAllowed(string home)
     {
         string owner = Linux.FindOwner(home);
-        return new FailureException(new Failure(
-            FailureCode.Auth, $"only {owner}{(owner == "root" ? "" : " and root")} may run commands beside it")
-        {
-            Facts = [$"{Path.GetFullPath(home)} belongs to {owner}", $"type sudo -u {owner} in front of the same line"],
-        });
+        return new FailureException(
+            new Failure(
+                FailureCode.Auth,
+                $"only {owner}{(owner == "root" ? "" : " and root")} may run commands beside it"
+            )
+            {
+                Facts =
+                [
+                    $"{Path.GetFullPath(home)} belongs to {owner}",
+                    $"type sudo -u {owner} in front of the same line",
+                ],
+            }
+        );
     }
 
     private static bool IsInaccessible(string folder)
@@ -141,17 +155,21 @@ internal static class ExecVerb
         }
         catch (SocketException refused)
         {
-            throw new FailureException(new Failure(FailureCode.Unreachable, $"the node in {home} doesn't answer")
-            {
-                Facts = [refused.Message.TrimEnd('.')],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Unreachable, $"the node in {home} doesn't answer")
+                {
+                    Facts = [refused.Message.TrimEnd('.')],
+                }
+            );
         }
         catch (IOException lost)
         {
-            throw new FailureException(new Failure(FailureCode.Error, "the command didn't run to its end")
-            {
-                Facts = [lost.Message.TrimEnd('.')],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Error, "the command didn't run to its end")
+                {
+                    Facts = [lost.Message.TrimEnd('.')],
+                }
+            );
         }
     }
 }

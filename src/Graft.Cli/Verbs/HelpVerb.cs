@@ -8,9 +8,24 @@ internal static class HelpVerb
 {
     internal static GraftVerb Build(RootCommand root, Terminal terminal)
     {
-        var words = new Argument<string[]>("command") { Description = "A command, a topic (\"graft help topics\" lists them), or words to search for", Arity = ArgumentArity.ZeroOrMore };
-        words.CompletionSources.Add(_ => [.. root.Subcommands.Select(each => each.Name).Concat(HelpTopics.Names).Select(name => new CompletionItem(name))]);
-        var verb = new GraftVerb("help", "Help about any command", VerbGroup.Additional) { Arguments = { words }, Examples = ["graft help query", "graft help exit-codes", "graft help takes a login"] };
+        var words = new Argument<string[]>("command")
+        {
+            Description = "A command, a topic (\"graft help topics\" lists them), or words to search for",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        words.CompletionSources.Add(_ =>
+            [
+                .. root
+                    .Subcommands.Select(each => each.Name)
+                    .Concat(HelpTopics.Names)
+                    .Select(name => new CompletionItem(name)),
+            ]
+        );
+        var verb = new GraftVerb("help", "Help about any command", VerbGroup.Additional)
+        {
+            Arguments = { words },
+            Examples = ["graft help query", "graft help exit-codes", "graft help takes a login"],
+        };
         verb.SetAction(parsed => terminal.Out.Write(Find(root, parsed.GetValue(words) ?? [])));
         return verb;
     }
@@ -26,7 +41,9 @@ internal static class HelpVerb
         var parents = new List<Command>();
         foreach (string word in words)
         {
-            Command? next = command.Subcommands.FirstOrDefault(each => each.Name == word || each.Aliases.Contains(word));
+            Command? next = command.Subcommands.FirstOrDefault(each =>
+                each.Name == word || each.Aliases.Contains(word)
+            );
             if (next is null)
             {
                 string all = string.Join(' ', words);
@@ -35,13 +52,19 @@ internal static class HelpVerb
                     return named;
                 }
 
-                string[] near = Suggestions.For(all, command.Subcommands.Select(each => each.Name).Concat(HelpTopics.Names));
-                return near.Length == 0 && HelpTopics.Search(all) is { } places ? places
-                    : throw new FailureException(new Failure(FailureCode.Usage, $"there is no help on '{all}'")
-                    {
-                        Facts = near.Length > 0 ? [$"did you mean: {string.Join(", ", near)}"] : [],
-                        Hints = ["graft help"],
-                    });
+                string[] near = Suggestions.For(
+                    all,
+                    command.Subcommands.Select(each => each.Name).Concat(HelpTopics.Names)
+                );
+                return near.Length == 0 && HelpTopics.Search(all) is { } places
+                    ? places
+                    : throw new FailureException(
+                        new Failure(FailureCode.Usage, $"there is no help on '{all}'")
+                        {
+                            Facts = near.Length > 0 ? [$"did you mean: {string.Join(", ", near)}"] : [],
+                            Hints = ["graft help"],
+                        }
+                    );
             }
 
             if (command is not RootCommand)

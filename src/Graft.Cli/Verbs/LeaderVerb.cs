@@ -9,8 +9,17 @@ internal static class LeaderVerb
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         Argument<string?> target = MemberArgument.Of(
-            verbs, new Argument<string?>("member") { Description = "The new leader: its name, host:port or id. Without it, the command shows the leader", Arity = ArgumentArity.ZeroOrOne });
-        var away = new Option<bool>("--step-down") { Description = "Let the leader choose the next one, for example before you restart its machine" };
+            verbs,
+            new Argument<string?>("member")
+            {
+                Description = "The new leader: its name, host:port or id. Without it, the command shows the leader",
+                Arity = ArgumentArity.ZeroOrOne,
+            }
+        );
+        var away = new Option<bool>("--step-down")
+        {
+            Description = "Let the leader choose the next one, for example before you restart its machine",
+        };
         var dryRun = new Option<bool>("--dry-run") { Description = "Print which node would lead, and change nothing" };
         var verb = new GraftVerb("leader", "Show or transfer cluster leadership", VerbGroup.Administration)
         {
@@ -20,12 +29,19 @@ internal static class LeaderVerb
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
-            MembersView view = await connection.CallAsync(CallKind.Read, (client, cancel) => client.Roster.ListAsync(default, cancel), cancellation);
+            MembersView view = await connection.CallAsync(
+                CallKind.Read,
+                (client, cancel) => client.Roster.ListAsync(default, cancel),
+                cancellation
+            );
             string? name = run.Typed.GetValue(target);
             bool isAnybody = run.Typed.GetValue(away);
             if (name is not null && isAnybody)
             {
-                throw Failure.Usage("--step-down leaves the choice to the leader, and a member was named", "graft help leader");
+                throw Failure.Usage(
+                    "--step-down leaves the choice to the leader, and a member was named",
+                    "graft help leader"
+                );
             }
 
             if (name is not null || isAnybody)
@@ -44,47 +60,66 @@ internal static class LeaderVerb
                         await client.TransferLeadershipAsync(member?.Node, default, cancel);
                         return true;
                     },
-                    cancellation);
-                view = await connection.CallAsync(CallKind.Read, (client, cancel) => client.Roster.ListAsync(default, cancel), cancellation);
+                    cancellation
+                );
+                view = await connection.CallAsync(
+                    CallKind.Read,
+                    (client, cancel) => client.Roster.ListAsync(default, cancel),
+                    cancellation
+                );
             }
 
             MemberView? leader = view.Find(view.Leader);
-            await run.Terminal.Out.WriteAsync(run.IsJson
-                ? JsonText.OfKind("Leader", json =>
-                {
-                    json.WriteString("id", view.Leader.ToString());
-                    json.WriteString("name", leader?.Name ?? "");
-                    json.WriteString("address", leader?.Address ?? "");
-                    json.WriteNumber("term", view.Term.Value);
-                })
-                : $"{(leader is null ? view.Leader : NodeNames.Short(leader))}  {leader?.Address}  term {view.Term.Value}\n");
+            await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Leader", json =>
+                    {
+                        json.WriteString("id", view.Leader.ToString());
+                        json.WriteString("name", leader?.Name ?? "");
+                        json.WriteString("address", leader?.Address ?? "");
+                        json.WriteNumber("term", view.Term.Value);
+                    }) : $"{(leader is null ? view.Leader : NodeNames.Short(leader))}  {leader?.Address}  term {view.Term.Value}\n");
             return 0;
         });
     }
 
     // The leader's likely choice of successor, as far as the client can tell.
     private static MemberView Nearest(MembersView view, MemberHealth vitals) =>
-        view.Members
-            .Where(member => member.Node != view.Leader && member.Member.IsVoter && ClusterHealth.IsUp(view, member)
-                && vitals.Find(member.Node) is not { IsHalted: true })
+        view.Members.Where(member =>
+                member.Node != view.Leader
+                && member.Member.IsVoter
+                && ClusterHealth.IsUp(view, member)
+                && vitals.Find(member.Node) is not { IsHalted: true }
+            )
             .MinBy(static member => member.Lag)
-        ?? throw new FailureException(new Failure(FailureCode.Refused, "no other node can lead") { Outcome = Outcome.NotApplied, Hints = ["graft status"] });
+        ?? throw new FailureException(
+            new Failure(FailureCode.Refused, "no other node can lead")
+            {
+                Outcome = Outcome.NotApplied,
+                Hints = ["graft status"],
+            }
+        );
 
-    private static async Task<int> PrintPlanAsync(Invocation run, MembersView view, MemberView member, MemberHealth vitals)
+    private static async Task<int> PrintPlanAsync(
+        Invocation run,
+        MembersView view,
+        MemberView member,
+        MemberHealth vitals
+    )
     {
         bool isHalted = member.Node != view.Leader && vitals.Find(member.Node) is { IsHalted: true };
         bool canLead = member.Member.IsVoter && !isHalted;
-        await run.Terminal.Out.WriteAsync(run.IsJson
-            ? JsonText.OfKind("LeaderPlan", json =>
-            {
-                json.WriteString("from", view.Leader.ToString());
-                json.WriteString("to", member.Node.ToString());
-                json.WriteBoolean("refused", !canLead);
-            })
+        await run.Terminal.Out.WriteAsync(
+            run.IsJson ? JsonText.OfKind("LeaderPlan", json =>
+                {
+                    json.WriteString("from", view.Leader.ToString());
+                    json.WriteString("to", member.Node.ToString());
+                    json.WriteBoolean("refused", !canLead);
+                })
             : member.Node == view.Leader ? $"{NodeNames.Name(member)} leads already\n"
             : isHalted ? $"it would be refused: the state machine of {NodeNames.Name(member)} has halted\n"
-            : canLead ? $"would hand leadership to {NodeNames.Name(member)}, {Words.Count((long)member.Lag, "entry").Replace("entrys", "entries", StringComparison.Ordinal)} behind; writes wait meanwhile\nnothing was changed\n"
-            : $"it would be refused: {NodeNames.Name(member)} has no vote\n");
+            : canLead
+                ? $"would hand leadership to {NodeNames.Name(member)}, {Words.Count((long)member.Lag, "entry").Replace("entrys", "entries", StringComparison.Ordinal)} behind; writes wait meanwhile\nnothing was changed\n"
+            : $"it would be refused: {NodeNames.Name(member)} has no vote\n"
+        );
         return canLead ? 0 : (int)FailureCode.Refused;
     }
 }

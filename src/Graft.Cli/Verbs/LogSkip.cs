@@ -10,7 +10,10 @@ internal static class LogSkip
 {
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var index = new Argument<string>("index") { Description = "The entry at which all nodes have stopped; graft doctor says it" };
+        var index = new Argument<string>("index")
+        {
+            Description = "The entry at which all nodes have stopped; graft doctor says it",
+        };
         var dryRun = new Option<bool>("--dry-run") { Description = "Show what would be lost, and change nothing" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Don't ask before the change" };
         var verb = new GraftVerb("skip", "Leave out a write that stops every node")
@@ -37,15 +40,22 @@ internal static class LogSkip
                 return 0;
             }
 
-            await ConfirmAsync(run, entry?.Whole(isJson: false) ?? Unseen(which), run.Typed.GetValue(yes), cancellation);
-            LogIndex at = await connection.CallAsync(CallKind.Write, (client, cancel) => client.SkipAsync(which, default, cancel), cancellation);
-            await run.Terminal.Out.WriteAsync(run.IsJson
-                ? JsonText.OfKind("EntrySkipped", json =>
-                {
-                    json.WriteNumber("entry", which.Value);
-                    json.WriteNumber("index", at.Value);
-                })
-                : $"all nodes go on without entry {Words.Number(which.Value)}; committed at index {Words.Number(at.Value)}\n");
+            await ConfirmAsync(
+                run,
+                entry?.Whole(isJson: false) ?? Unseen(which),
+                run.Typed.GetValue(yes),
+                cancellation
+            );
+            LogIndex at = await connection.CallAsync(
+                CallKind.Write,
+                (client, cancel) => client.SkipAsync(which, default, cancel),
+                cancellation
+            );
+            await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("EntrySkipped", json =>
+                    {
+                        json.WriteNumber("entry", which.Value);
+                        json.WriteNumber("index", at.Value);
+                    }) : $"all nodes go on without entry {Words.Number(which.Value)}; committed at index {Words.Number(at.Value)}\n");
             return 0;
         });
     }
@@ -73,10 +83,15 @@ internal static class LogSkip
             return;
         }
 
-        await ConfirmationPrompt.ConfirmAsync(run, $"{entry}Go on without it?", new Failure(FailureCode.Refused, "losing a write needs confirmation")
-        {
-            Outcome = Outcome.NotApplied,
-            Hints = ["add --dry-run to see the plan, or --yes to carry it out"],
-        }, cancellation);
+        await ConfirmationPrompt.ConfirmAsync(
+            run,
+            $"{entry}Go on without it?",
+            new Failure(FailureCode.Refused, "losing a write needs confirmation")
+            {
+                Outcome = Outcome.NotApplied,
+                Hints = ["add --dry-run to see the plan, or --yes to carry it out"],
+            },
+            cancellation
+        );
     }
 }

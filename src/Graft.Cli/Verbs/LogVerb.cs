@@ -31,23 +31,45 @@ internal static class LogVerb
         return verb;
     }
 
-    private static Argument<string> DirectoryArgument() => new("directory") { Description = "The node's data directory" };
+    private static Argument<string> DirectoryArgument() =>
+        new("directory") { Description = "The node's data directory" };
 
     private static Argument<string?> OptionalDirectory() =>
-        new("directory") { Description = "The node's data directory. Without it, the command asks the node of -c", Arity = ArgumentArity.ZeroOrOne };
+        new("directory")
+        {
+            Description = "The node's data directory. Without it, the command asks the node of -c",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
 
     private static GraftVerb Inspect(VerbBuilder verbs)
     {
         Argument<string?> directory = OptionalDirectory();
-        var from = new Option<string?>("--from") { Description = $"The first entry to show (default: the last {ShownByDefault})", HelpName = "index" };
+        var from = new Option<string?>("--from")
+        {
+            Description = $"The first entry to show (default: the last {ShownByDefault})",
+            HelpName = "index",
+        };
         var to = new Option<string?>("--to") { Description = "The last entry", HelpName = "index" };
-        var grep = new Option<string?>("--grep") { Description = "Show only entries whose SQL contains this text", HelpName = "text" };
-        var summary = new Option<bool>("--summary") { Description = "Show only whose log it is, and its first and last entry" };
+        var grep = new Option<string?>("--grep")
+        {
+            Description = "Show only entries whose SQL contains this text",
+            HelpName = "text",
+        };
+        var summary = new Option<bool>("--summary")
+        {
+            Description = "Show only whose log it is, and its first and last entry",
+        };
         var verb = new GraftVerb("inspect", "List entries of the log")
         {
             Arguments = { directory },
             Options = { from, to, grep, summary },
-            Examples = ["graft log inspect", "graft log inspect graft-data/127.0.0.1-8080", "graft log inspect n1 --from 1 --grep users --json", "graft log inspect n1 --summary"],
+            Examples =
+            [
+                "graft log inspect",
+                "graft log inspect graft-data/127.0.0.1-8080",
+                "graft log inspect n1 --from 1 --grep users --json",
+                "graft log inspect n1 --summary",
+            ],
         };
         return verbs.With(verb, async (run, cancellation) =>
         {
@@ -59,37 +81,60 @@ internal static class LogVerb
                 return await PeerLog.InspectAsync(run, first, last, text, run.Typed.GetValue(summary), cancellation);
             }
 
-            (DirectoryListing identity, RecoveredGroup group) = DataDirectory.Read(path, disk => (LogTools.Describe(disk), GroupOf(LogTools.Verify(disk))));
+            (DirectoryListing identity, RecoveredGroup group) = DataDirectory.Read(path, disk =>
+                (LogTools.Describe(disk), GroupOf(LogTools.Verify(disk)))
+            );
             ulong start = Math.Max(
                 group.Start.At.Index.Value + 1,
-                first?.Value ?? (text is not null || last is not null ? 1 : group.Last.Index.Value - Math.Min(group.Last.Index.Value, ShownByDefault - 1)));
+                first?.Value
+                    ?? (
+                        text is not null || last is not null
+                            ? 1
+                            : group.Last.Index.Value - Math.Min(group.Last.Index.Value, ShownByDefault - 1)
+                    )
+            );
             var end = LogIndex.Min(last ?? group.Last.Index, group.Last.Index);
-            List<LogRow> entries = run.Typed.GetValue(summary) ? [] : DataDirectory.Read(path, disk => LogTools.Export(disk, group.Id, new LogIndex(start), end).Select(LogRow.Of).Where(entry => entry.Has(text)).ToList());
+            List<LogRow> entries = run.Typed.GetValue(summary)
+                ? []
+                : DataDirectory.Read(path, disk =>
+                    LogTools
+                        .Export(disk, group.Id, new LogIndex(start), end)
+                        .Select(LogRow.Of)
+                        .Where(entry => entry.Has(text))
+                        .ToList()
+                );
             if (run.IsJson)
             {
                 await run.Terminal.Data.WriteAsync(JsonText.OfKind("Log", json =>
-                {
-                    json.WriteString("cluster", identity.Cluster?.ToString());
-                    json.WriteString("node", identity.Node?.ToString());
-                    json.WriteNumber("term", group.HardState.Term.Value);
-                    json.WriteNumber("firstIndex", group.Start.At.Index.Value + 1);
-                    json.WriteNumber("lastIndex", group.Last.Index.Value);
-                    json.WriteNumber("lastTerm", group.Last.Term.Value);
-                    json.WriteNumber("knownCommitted", group.HardState.Commit.Value);
-                    json.WriteStartArray("entries");
-                    entries.ForEach(entry => entry.WriteJson(json));
-                    json.WriteEndArray();
-                }));
+                    {
+                        json.WriteString("cluster", identity.Cluster?.ToString());
+                        json.WriteString("node", identity.Node?.ToString());
+                        json.WriteNumber("term", group.HardState.Term.Value);
+                        json.WriteNumber("firstIndex", group.Start.At.Index.Value + 1);
+                        json.WriteNumber("lastIndex", group.Last.Index.Value);
+                        json.WriteNumber("lastTerm", group.Last.Term.Value);
+                        json.WriteNumber("knownCommitted", group.HardState.Commit.Value);
+                        json.WriteStartArray("entries");
+                        entries.ForEach(entry => entry.WriteJson(json));
+                        json.WriteEndArray();
+                    }));
                 return 0;
             }
 
-            var shown = new StringBuilder($"{identity.Node} of cluster {identity.Cluster}, started {Words.Count(identity.Incarnation, "time")}\n");
-            shown.Append(CultureInfo.InvariantCulture, $"entries {Words.Number(group.Start.At.Index.Value + 1)} - {Words.Number(group.Last.Index.Value)}, the last of term {group.Last.Term.Value}; known to be committed: {Words.Number(group.HardState.Commit.Value)}\n");
+            var shown = new StringBuilder(
+                $"{identity.Node} of cluster {identity.Cluster}, started {Words.Count(identity.Incarnation, "time")}\n"
+            );
+            shown.Append(
+                CultureInfo.InvariantCulture,
+                $"entries {Words.Number(group.Start.At.Index.Value + 1)} - {Words.Number(group.Last.Index.Value)}, the last of term {group.Last.Term.Value}; known to be committed: {Words.Number(group.HardState.Commit.Value)}\n"
+            );
             shown.Append(entries.Count == 0 ? "" : $"\n{LogRow.Table(run, entries)}");
             await run.Terminal.Data.WriteAsync(shown.ToString());
             if (entries.Count > 0)
             {
-                run.Inform($"{Words.Count(entries.Count, "entry").Replace("entrys", "entries", StringComparison.Ordinal)}; graft log show {path} INDEX has all of one");
+                run.Inform(
+                    $"{Words.Count(entries.Count, "entry").Replace("entrys", "entries", StringComparison.Ordinal)}; graft log show {path} INDEX has all of one"
+                );
             }
 
             return 0;
@@ -98,15 +143,29 @@ internal static class LogVerb
 
     private static GraftVerb Show(VerbBuilder verbs)
     {
-        var place = new Argument<string[]>("index") { Description = "The entry's index. Before it you can name a node's data directory; without one, the command asks the node of -c", Arity = new ArgumentArity(1, 2) };
-        var verb = new GraftVerb("show", "Show one entry in full") { Arguments = { place }, Examples = ["graft log show 4217", "graft log show graft-data/127.0.0.1-8080 4217"] };
+        var place = new Argument<string[]>("index")
+        {
+            Description =
+                "The entry's index. Before it you can name a node's data directory; without one, the command asks the node of -c",
+            Arity = new ArgumentArity(1, 2),
+        };
+        var verb = new GraftVerb("show", "Show one entry in full")
+        {
+            Arguments = { place },
+            Examples = ["graft log show 4217", "graft log show graft-data/127.0.0.1-8080 4217"],
+        };
         return verbs.With(verb, async (run, cancellation) =>
         {
             string[] typed = run.Typed.GetValue(place)!;
             LogIndex which = EntryNumber.Read(typed[^1], "show")!.Value;
-            LogRow entry = typed.Length == 1
-                ? await PeerLog.FindAsync(run, which, cancellation)
-                : LogRow.Of(DataDirectory.Read(typed[0], disk => LogTools.Export(disk, GroupOf(LogTools.Verify(disk)).Id, which, which).Single()));
+            LogRow entry =
+                typed.Length == 1
+                    ? await PeerLog.FindAsync(run, which, cancellation)
+                    : LogRow.Of(
+                        DataDirectory.Read(typed[0], disk =>
+                            LogTools.Export(disk, GroupOf(LogTools.Verify(disk)).Id, which, which).Single()
+                        )
+                    );
             await run.Terminal.Data.WriteAsync(entry.Whole(run.IsJson));
             return 0;
         });
@@ -135,15 +194,28 @@ internal static class LogVerb
 
             end.HasAnswer = true;
             RecoveredGroup group = DataDirectory.Read(path, static disk => GroupOf(LogTools.Verify(disk)));
-            ulong next = Math.Max(group.Start.At.Index.Value, group.Last.Index.Value - Math.Min(group.Last.Index.Value, 10)) + 1;
+            ulong next =
+                Math.Max(group.Start.At.Index.Value, group.Last.Index.Value - Math.Min(group.Last.Index.Value, 10)) + 1;
             while (!end.Token.IsCancellationRequested)
             {
                 // A record that is still being written is incomplete. The next poll picks it up.
-                foreach (LogRecord record in DataDirectory.Read(path, disk => LogTools.Dump(disk, group.Id, new LogIndex(next)).Where(static each => each is { IsEntry: true, IsSound: true }).ToList()))
+                foreach (
+                    LogRecord record in DataDirectory.Read(path, disk =>
+                        LogTools
+                            .Dump(disk, group.Id, new LogIndex(next))
+                            .Where(static each => each is { IsEntry: true, IsSound: true })
+                            .ToList()
+                    )
+                )
                 {
                     if (record.Id.Index.Value >= next)
                     {
-                        var entry = new StoredEntry(record.Id, Enum.Parse<EntryKind>(record.Kind, ignoreCase: true), record.Body, 0);
+                        var entry = new StoredEntry(
+                            record.Id,
+                            Enum.Parse<EntryKind>(record.Kind, ignoreCase: true),
+                            record.Body,
+                            0
+                        );
                         await run.Terminal.Data.WriteAsync(LogRow.Of(entry).Line(run.IsJson));
                         next = record.Id.Index.Value + 1;
                     }
@@ -169,18 +241,18 @@ internal static class LogVerb
         return verbs.With(verb, async (run, cancellation) =>
         {
             string path = run.Typed.GetValue(directory)!;
-            (DirectoryListing identity, LogVerdict verdict) = DataDirectory.Read(path, static disk => (LogTools.Describe(disk), LogTools.Verify(disk)));
-            await run.Terminal.ShowAsync(run.IsJson
-                ? JsonText.OfKind("LogVerdict", json =>
-                {
-                    json.WriteString("state", verdict.State.ToString().ToLowerInvariant());
-                    json.WriteString("identity", identity.Identity);
-                    json.WriteNumber("segments", verdict.Segments);
-                    json.WriteNumber("records", verdict.Records);
-                    json.WriteNumber("bytes", verdict.Bytes);
-                    json.WriteString("explanation", verdict.Explanation);
-                })
-                : Describe(identity, verdict));
+            (DirectoryListing identity, LogVerdict verdict) = DataDirectory.Read(path, static disk =>
+                (LogTools.Describe(disk), LogTools.Verify(disk))
+            );
+            await run.Terminal.ShowAsync(run.IsJson ? JsonText.OfKind("LogVerdict", json =>
+                    {
+                        json.WriteString("state", verdict.State.ToString().ToLowerInvariant());
+                        json.WriteString("identity", identity.Identity);
+                        json.WriteNumber("segments", verdict.Segments);
+                        json.WriteNumber("records", verdict.Records);
+                        json.WriteNumber("bytes", verdict.Bytes);
+                        json.WriteString("explanation", verdict.Explanation);
+                    }) : Describe(identity, verdict));
             return verdict.State == LogState.Sound && identity.Identity == "sound" ? 0 : (int)FailureCode.Findings;
         });
     }
@@ -188,22 +260,35 @@ internal static class LogVerb
     private static string Describe(DirectoryListing identity, LogVerdict verdict)
     {
         var checks = new Checks();
-        checks.Add(identity.Identity == "sound" ? CheckLevel.Ok : CheckLevel.Fail, $"identity: {identity.Identity}; {identity.Node} of cluster {identity.Cluster}");
         checks.Add(
-            verdict.State switch { LogState.Sound => CheckLevel.Ok, LogState.Torn => CheckLevel.Warn, _ => CheckLevel.Fail },
+            identity.Identity == "sound" ? CheckLevel.Ok : CheckLevel.Fail,
+            $"identity: {identity.Identity}; {identity.Node} of cluster {identity.Cluster}"
+        );
+        checks.Add(
+            verdict.State switch
+            {
+                LogState.Sound => CheckLevel.Ok,
+                LogState.Torn => CheckLevel.Warn,
+                _ => CheckLevel.Fail,
+            },
             $"{Words.Count(verdict.Records, "record")} in {Words.Count(verdict.Segments, "segment")}, {Words.Bytes(verdict.Bytes)}: {verdict.State.ToString().ToLowerInvariant()}",
-            verdict.Explanation);
+            verdict.Explanation
+        );
         foreach (RecoveredGroup group in verdict.Groups)
         {
             checks.Add(
                 group.Lost is null ? CheckLevel.Ok : CheckLevel.Fail,
-                $"{group.Id}: entries {Words.Number(group.Start.At.Index.Value + 1)} - {Words.Number(group.Last.Index.Value)}, term {group.HardState.Term.Value}{(group.Lost is null ? "" : ", and it lost some")}");
+                $"{group.Id}: entries {Words.Number(group.Start.At.Index.Value + 1)} - {Words.Number(group.Last.Index.Value)}, term {group.HardState.Term.Value}{(group.Lost is null ? "" : ", and it lost some")}"
+            );
         }
 
         return checks.ToString();
     }
 
     private static RecoveredGroup GroupOf(LogVerdict verdict) =>
-        verdict.Groups.FirstOrDefault(static group => group.Id == GraftNode.DefaultGroup) ?? verdict.Groups.FirstOrDefault()
-        ?? throw new FailureException(new Failure(FailureCode.Refused, "there is nothing in the log yet: the node belongs to no cluster"));
+        verdict.Groups.FirstOrDefault(static group => group.Id == GraftNode.DefaultGroup)
+        ?? verdict.Groups.FirstOrDefault()
+        ?? throw new FailureException(
+            new Failure(FailureCode.Refused, "there is nothing in the log yet: the node belongs to no cluster")
+        );
 }

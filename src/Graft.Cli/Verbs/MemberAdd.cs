@@ -13,7 +13,10 @@ internal static class MemberAdd
 {
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var target = new Argument<string>("node") { Description = "Where the node runs: host:port, or name@host:port to check its name" };
+        var target = new Argument<string>("node")
+        {
+            Description = "Where the node runs: host:port, or name@host:port to check its name",
+        };
         var learner = new Option<bool>("--learner") { Description = "Add it without a vote" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan, and change nothing" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Don't ask before the change" };
@@ -32,22 +35,49 @@ internal static class MemberAdd
         {
             (string name, string text) = NodeAddress.Divide(run.Typed.GetValue(target)!);
             NodeAddress address = SeedList.ReadOne(text, "add");
-            MembersView view = await connection.CallAsync(CallKind.Read, (client, cancel) => client.Roster.ListAsync(default, cancel), cancellation);
+            MembersView view = await connection.CallAsync(
+                CallKind.Read,
+                (client, cancel) => client.Roster.ListAsync(default, cancel),
+                cancellation
+            );
             NodeId node = await IdentifyAsync(run, connection, name, address, cancellation);
             if (view.Find(node) is { } member)
             {
-                throw Refused($"{NodeNames.Name(member)} is a member already", $"graft member {(member.Member.IsVoter ? "list" : $"promote {NodeNames.Name(member)}")}");
+                throw Refused(
+                    $"{NodeNames.Name(member)} is a member already",
+                    $"graft member {(member.Member.IsVoter ? "list" : $"promote {NodeNames.Name(member)}")}"
+                );
             }
 
             bool isLearner = run.Typed.GetValue(learner);
-            var request = new MembersRequest(isLearner ? MembershipChange.None.AddLearner(node) : MembershipChange.None.Add(node)) { Addresses = [(node, address)] };
-            string what = $"add {(name.Length > 0 ? $"{name} ({address})" : address)}{(isLearner ? " as learner" : "")}";
-            return await MemberChange.RunAsync(run, connection, what, request, run.Typed.GetValue(dryRun), run.Typed.GetValue(yes), cancellation);
+            var request = new MembersRequest(
+                isLearner ? MembershipChange.None.AddLearner(node) : MembershipChange.None.Add(node)
+            )
+            {
+                Addresses = [(node, address)],
+            };
+            string what =
+                $"add {(name.Length > 0 ? $"{name} ({address})" : address)}{(isLearner ? " as learner" : "")}";
+            return await MemberChange.RunAsync(
+                run,
+                connection,
+                what,
+                request,
+                run.Typed.GetValue(dryRun),
+                run.Typed.GetValue(yes),
+                cancellation
+            );
         });
     }
 
     // Identify the node first, because a mistyped address may belong to another cluster.
-    private static async Task<NodeId> IdentifyAsync(Invocation run, Connection connection, string name, NodeAddress address, CancellationToken cancellation)
+    private static async Task<NodeId> IdentifyAsync(
+        Invocation run,
+        Connection connection,
+        string name,
+        NodeAddress address,
+        CancellationToken cancellation
+    )
     {
         string start = $"graft start {address} -c {run.Seeds.First}{(name.Length > 0 ? $" --name {name}" : "")}";
         JsonDocument status;
@@ -59,7 +89,15 @@ internal static class MemberAdd
         }
         catch (FailureException nobody) when (nobody.Failure.Code == FailureCode.Unreachable)
         {
-            throw new FailureException(nobody.Failure with { Message = $"no node answers at {address}", Facts = ["a new one adds itself when it's started there"], Hints = [start], Outcome = Outcome.NotApplied });
+            throw new FailureException(
+                nobody.Failure with
+                {
+                    Message = $"no node answers at {address}",
+                    Facts = ["a new one adds itself when it's started there"],
+                    Hints = [start],
+                    Outcome = Outcome.NotApplied,
+                }
+            );
         }
 
         using (status)
@@ -67,11 +105,22 @@ internal static class MemberAdd
             JsonElement store = status.RootElement.GetProperty("store");
             string cluster = store.GetProperty("cluster_id").GetString()!;
             string called = status.RootElement.GetProperty("node").GetProperty("name").GetString() ?? "";
-            return cluster != connection.Client.Cluster.ToString() ? throw Refused($"the node at {address} belongs to another cluster, {cluster}", "graft config path")
-                : name.Length > 0 && called != name ? throw Refused($"the node at {address} is called '{called}', not '{name}'", $"graft member add {address}")
-                : new NodeId(ulong.Parse(store.GetProperty("node_id").GetString().AsSpan(1), System.Globalization.CultureInfo.InvariantCulture));
+            return cluster != connection.Client.Cluster.ToString()
+                    ? throw Refused($"the node at {address} belongs to another cluster, {cluster}", "graft config path")
+                : name.Length > 0 && called != name
+                    ? throw Refused(
+                        $"the node at {address} is called '{called}', not '{name}'",
+                        $"graft member add {address}"
+                    )
+                : new NodeId(
+                    ulong.Parse(
+                        store.GetProperty("node_id").GetString().AsSpan(1),
+                        System.Globalization.CultureInfo.InvariantCulture
+                    )
+                );
         }
     }
 
-    private static FailureException Refused(string message, string hint) => new(new Failure(FailureCode.Refused, message) { Outcome = Outcome.NotApplied, Hints = [hint] });
+    private static FailureException Refused(string message, string hint) =>
+        new(new Failure(FailureCode.Refused, message) { Outcome = Outcome.NotApplied, Hints = [hint] });
 }

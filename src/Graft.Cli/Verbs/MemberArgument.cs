@@ -22,9 +22,19 @@ internal static class MemberArgument
         try
         {
 #pragma warning disable VSTHRD002 // Completion is synchronous, and nothing else waits for this thread.
-            GroupInfo? seen = Task.Run(() => TryDescribeAsync(verbs.RunOf(context.ParseResult))).GetAwaiter().GetResult();
+            GroupInfo? seen = Task.Run(() => TryDescribeAsync(verbs.RunOf(context.ParseResult)))
+                .GetAwaiter()
+                .GetResult();
 #pragma warning restore VSTHRD002
-            return seen is null ? [] : [.. seen.Membership.Members.ToArray().Select(member => NodeNames.Find(member.Id, seen.Addresses)).Select(static found => new CompletionItem(found.Name.Length > 0 ? found.Name : found.Address))];
+            return seen is null
+                ? []
+                :
+                [
+                    .. seen
+                        .Membership.Members.ToArray()
+                        .Select(member => NodeNames.Find(member.Id, seen.Addresses))
+                        .Select(static found => new CompletionItem(found.Name.Length > 0 ? found.Name : found.Address)),
+                ];
         }
         catch (FailureException)
         {

@@ -16,16 +16,27 @@ internal static class MemberChange
     /// <param name="change">Builds the change from the member and the parsed arguments.</param>
     /// <param name="extra">The command's additional arguments and flags.</param>
     internal static GraftVerb Build(
-        VerbBuilder verbs, string name, string description, Func<MemberView, ParseResult, (string What, MembersRequest Request)> change, params Symbol[] extra)
+        VerbBuilder verbs,
+        string name,
+        string description,
+        Func<MemberView, ParseResult, (string What, MembersRequest Request)> change,
+        params Symbol[] extra
+    )
     {
-        Argument<string> target = MemberArgument.Of(verbs, new Argument<string>("member") { Description = "The member: its name, host:port or id" });
+        Argument<string> target = MemberArgument.Of(
+            verbs,
+            new Argument<string>("member") { Description = "The member: its name, host:port or id" }
+        );
         var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan, and change nothing" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Don't ask before the change" };
         var verb = new GraftVerb(name, description)
         {
             Arguments = { target },
             Options = { dryRun, yes },
-            Examples = [$"graft member {name} 127.0.0.1:8082{string.Concat(extra.OfType<Argument>().Select(_ => " 127.0.0.1:9082"))} --dry-run"],
+            Examples =
+            [
+                $"graft member {name} 127.0.0.1:8082{string.Concat(extra.OfType<Argument>().Select(_ => " 127.0.0.1:9082"))} --dry-run",
+            ],
         };
         foreach (Symbol each in extra)
         {
@@ -41,61 +52,108 @@ internal static class MemberChange
 
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
-            MembersView view = await connection.CallAsync(CallKind.Read, (client, cancel) => client.Roster.ListAsync(default, cancel), cancellation);
+            MembersView view = await connection.CallAsync(
+                CallKind.Read,
+                (client, cancel) => client.Roster.ListAsync(default, cancel),
+                cancellation
+            );
             MemberView member = NodeNames.FindMember(view, run.Typed.GetValue(target)!);
             (string what, MembersRequest request) = change(NodeNames.Distinct(view, member), run.Typed);
-            return await RunAsync(run, connection, what, request, run.Typed.GetValue(dryRun), run.Typed.GetValue(yes), cancellation);
+            return await RunAsync(
+                run,
+                connection,
+                what,
+                request,
+                run.Typed.GetValue(dryRun),
+                run.Typed.GetValue(yes),
+                cancellation
+            );
         });
     }
 
     /// <summary>Plans a change, asks for confirmation if it is risky, and applies it.</summary>
     internal static async Task<int> RunAsync(
-        Invocation run, Connection connection, string what, MembersRequest request, bool isDryRun, bool isYes, CancellationToken cancellation)
+        Invocation run,
+        Connection connection,
+        string what,
+        MembersRequest request,
+        bool isDryRun,
+        bool isYes,
+        CancellationToken cancellation
+    )
     {
-        MembersPlan plan = await connection.CallAsync(CallKind.Read, (client, cancel) => client.Roster.PlanAsync(request, default, cancel), cancellation);
-        plan = plan with { Why = NodeNames.In(plan.Why, plan.Now), Warnings = [.. plan.Warnings.Select(warning => warning with { Text = NodeNames.In(warning.Text, plan.Now) })] };
+        MembersPlan plan = await connection.CallAsync(
+            CallKind.Read,
+            (client, cancel) => client.Roster.PlanAsync(request, default, cancel),
+            cancellation
+        );
+        plan = plan with
+        {
+            Why = NodeNames.In(plan.Why, plan.Now),
+            Warnings =
+            [
+                .. plan.Warnings.Select(warning => warning with { Text = NodeNames.In(warning.Text, plan.Now) }),
+            ],
+        };
         if (isDryRun)
         {
-            await run.Terminal.Out.WriteAsync(run.IsJson
-                ? JsonText.OfKind("MembersPlan", json => PlanText.WriteJson(json, what, plan))
-                : PlanText.ForPeople(what, plan) + (plan.IsRefused ? $"it would be refused: {plan.Why}\n" : "nothing was changed\n"));
+            await run.Terminal.Out.WriteAsync(
+                run.IsJson
+                    ? JsonText.OfKind("MembersPlan", json => PlanText.WriteJson(json, what, plan))
+                    : PlanText.ForPeople(what, plan)
+                        + (plan.IsRefused ? $"it would be refused: {plan.Why}\n" : "nothing was changed\n")
+            );
             return plan.IsRefused ? (int)FailureCode.Refused : 0;
         }
 
         if (plan.IsRefused)
         {
-            throw new FailureException(FailureMap.Of(plan.ToException(), CallKind.Members, run.Seeds, run.Timeout, null)!);
+            throw new FailureException(
+                FailureMap.Of(plan.ToException(), CallKind.Members, run.Seeds, run.Timeout, null)!
+            );
         }
 
         await ConfirmAsync(run, what, plan, isYes, cancellation);
         MembersChanged changed = await connection.CallAsync(
-            CallKind.Members, (client, cancel) => client.Roster.ChangeAsync(plan.Request, default, cancel), cancellation);
-        await run.Terminal.Out.WriteAsync(run.IsJson
-            ? JsonText.OfKind("MembersChanged", json =>
-            {
-                json.WriteString("change", what);
-                json.WriteNumber("index", changed.Index.Value);
-            })
-            : $"done: {what}; configuration committed at index {Words.Number(changed.Index.Value)}\n");
+            CallKind.Members,
+            (client, cancel) => client.Roster.ChangeAsync(plan.Request, default, cancel),
+            cancellation
+        );
+        await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("MembersChanged", json =>
+                {
+                    json.WriteString("change", what);
+                    json.WriteNumber("index", changed.Index.Value);
+                }) : $"done: {what}; configuration committed at index {Words.Number(changed.Index.Value)}\n");
         return 0;
     }
 
-    private static async Task ConfirmAsync(Invocation run, string what, MembersPlan plan, bool isGiven, CancellationToken cancellation)
+    private static async Task ConfirmAsync(
+        Invocation run,
+        string what,
+        MembersPlan plan,
+        bool isGiven,
+        CancellationToken cancellation
+    )
     {
         if (isGiven || !PlanText.NeedsConfirmation(plan))
         {
             return;
         }
 
-        await ConfirmationPrompt.ConfirmAsync(run, $"{PlanText.ForPeople(what, plan)}Make this change?", new Failure(FailureCode.Refused, "this change needs confirmation")
-        {
-            Facts =
-            [
-                $"the cluster can lose {plan.QuorumNow.Tolerance} now, and {plan.QuorumAfter.Tolerance} afterwards",
-                .. plan.Warnings.Select(warning => warning.Text.TrimEnd('.')),
-            ],
-            Outcome = Outcome.NotApplied,
-            Hints = ["add --yes to make this change"],
-        }, cancellation);
+        await ConfirmationPrompt.ConfirmAsync(
+            run,
+            $"{PlanText.ForPeople(what, plan)}Make this change?",
+            new Failure(FailureCode.Refused, "this change needs confirmation")
+            {
+                Facts =
+                [
+                    $"the cluster can lose {plan.QuorumNow.Tolerance} now, and {plan.QuorumAfter.Tolerance} afterwards",
+                    .. plan.Warnings.Select(warning => warning.Text.TrimEnd('.')),
+                ],
+                Outcome = Outcome.NotApplied,
+                Hints = ["add --yes to make this change"],
+            },
+            cancellation
+        );
     }
 }

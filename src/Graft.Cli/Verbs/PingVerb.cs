@@ -6,59 +6,67 @@ namespace Graft.Cli;
 /// <summary><c>graft ping</c>.</summary>
 internal static class PingVerb
 {
-    internal static GraftVerb Build(VerbBuilder verbs) => verbs.Calling(
-        new GraftVerb("ping", "Measure the round trip to every member, and compare clocks", VerbGroup.Safety)
-        {
-            Examples = ["graft ping", "graft ping --json"],
-            Remarks = ["The exit code is 3 if a member doesn't answer."],
-        },
-        async (run, connection, cancellation) =>
-        {
-            GroupInfo seen = await connection.CallAsync(CallKind.Read, async (client, cancel) => await client.DescribeAsync(default, cancel), cancellation);
-            (string Node, string Address)[] members = [.. seen.Membership.Members.ToArray()
-                .Select(member => (member.Id.ToString(), NodeNames.Find(member.Id, seen.Addresses)))
-                .OrderBy(static member => member.Item2)
-                .Select(static member => (member.Item1, member.Item2.Address))];
-            (NodeReport? Report, string Error)[] answers = await Task.WhenAll(members.Select(member => PingAsync(run, member.Address, cancellation)));
-            await run.Terminal.Out.WriteAsync(run.IsJson
-                ? JsonText.OfKind("Ping", json =>
-                {
-                    json.WriteStartArray("members");
-                    for (int i = 0; i < members.Length; i++)
-                    {
-                        json.WriteStartObject();
-                        json.WriteString("id", members[i].Node);
-                        json.WriteString("address", members[i].Address);
-                        if (answers[i].Report is { } report)
+    internal static GraftVerb Build(VerbBuilder verbs) =>
+        verbs.Calling(
+            new GraftVerb("ping", "Measure the round trip to every member, and compare clocks", VerbGroup.Safety)
+            {
+                Examples = ["graft ping", "graft ping --json"],
+                Remarks = ["The exit code is 3 if a member doesn't answer."],
+            },
+            async (run, connection, cancellation) =>
+            {
+                GroupInfo seen = await connection.CallAsync(
+                    CallKind.Read,
+                    async (client, cancel) => await client.DescribeAsync(default, cancel),
+                    cancellation
+                );
+                (string Node, string Address)[] members =
+                [
+                    .. seen
+                        .Membership.Members.ToArray()
+                        .Select(member => (member.Id.ToString(), NodeNames.Find(member.Id, seen.Addresses)))
+                        .OrderBy(static member => member.Item2)
+                        .Select(static member => (member.Item1, member.Item2.Address)),
+                ];
+                (NodeReport? Report, string Error)[] answers = await Task.WhenAll(
+                    members.Select(member => PingAsync(run, member.Address, cancellation))
+                );
+                await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Ping", json =>
                         {
-                            json.WriteString("name", report.Vitals.Name);
-                            json.WriteNumber("roundTripMs", Math.Round(report.RoundTrip.TotalMilliseconds, 2));
-                            json.WriteNumber("clockOffsetMs", Math.Round(report.ClockOffset.TotalMilliseconds, 1));
-                        }
-                        else
-                        {
-                            json.WriteString("error", answers[i].Error);
-                        }
+                            json.WriteStartArray("members");
+                            for (int i = 0; i < members.Length; i++)
+                            {
+                                json.WriteStartObject();
+                                json.WriteString("id", members[i].Node);
+                                json.WriteString("address", members[i].Address);
+                                if (answers[i].Report is { } report)
+                                {
+                                    json.WriteString("name", report.Vitals.Name);
+                                    json.WriteNumber("roundTripMs", Math.Round(report.RoundTrip.TotalMilliseconds, 2));
+                                    json.WriteNumber(
+                                        "clockOffsetMs",
+                                        Math.Round(report.ClockOffset.TotalMilliseconds, 1)
+                                    );
+                                }
+                                else
+                                {
+                                    json.WriteString("error", answers[i].Error);
+                                }
 
-                        json.WriteEndObject();
-                    }
+                                json.WriteEndObject();
+                            }
 
-                    json.WriteEndArray();
-                })
-                : run.Shape.Of(
-                    ["name", "address", ">round trip", ">clock", "error"],
-                    members.Zip(answers, static (member, answer) => (IReadOnlyList<string>)
-                    [
-                        answer.Report?.Vitals.Name ?? member.Node,
-                        member.Address.Length > 0 ? member.Address : "-",
-                        answer.Report is { } report ? string.Create(CultureInfo.InvariantCulture, $"{report.RoundTrip.TotalMilliseconds:0.0} ms") : "-",
-                        answer.Report is { } clock ? string.Create(CultureInfo.InvariantCulture, $"{clock.ClockOffset.TotalMilliseconds:+0;-0;0} ms") : "-",
-                        answer.Error,
-                    ])));
-            return answers.All(static answer => answer.Report is not null) ? 0 : (int)FailureCode.Unreachable;
-        });
+                            json.WriteEndArray();
+                        }) : run.Shape.Of(["name", "address", ">round trip", ">clock", "error"], members.Zip(answers, static (member, answer) => (IReadOnlyList<string>)[answer.Report?.Vitals.Name ?? member.Node, member.Address.Length > 0 ? member.Address : "-", answer.Report is { } report ? string.Create(CultureInfo.InvariantCulture, $"{report.RoundTrip.TotalMilliseconds:0.0} ms") : "-", answer.Report is { } clock ? string.Create(CultureInfo.InvariantCulture, $"{clock.ClockOffset.TotalMilliseconds:+0;-0;0} ms") : "-", answer.Error])));
+                return answers.All(static answer => answer.Report is not null) ? 0 : (int)FailureCode.Unreachable;
+            }
+        );
 
-    private static async Task<(NodeReport? Report, string Error)> PingAsync(Invocation run, string address, CancellationToken cancellation)
+    private static async Task<(NodeReport? Report, string Error)> PingAsync(
+        Invocation run,
+        string address,
+        CancellationToken cancellation
+    )
     {
         if (!NodeAddress.TryParse(address, out NodeAddress node, out _))
         {

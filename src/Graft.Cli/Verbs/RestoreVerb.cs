@@ -17,7 +17,11 @@ internal static class RestoreVerb
         var archive = new MomentRestore();
         var dryRun = new Option<bool>("--dry-run") { Description = "Print what would be replaced, and change nothing" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Don't ask before the data is replaced" };
-        var copy = new Option<string?>("--safety-copy") { Description = "Where to save the old data (default before-INDEX.db)", HelpName = "path" };
+        var copy = new Option<string?>("--safety-copy")
+        {
+            Description = "Where to save the old data (default before-INDEX.db)",
+            HelpName = "path",
+        };
         var noCopy = new Option<bool>("--no-safety-copy") { Description = "Don't save the old data" };
         var verb = new GraftVerb("restore", "Replace all data with a backup", VerbGroup.Safety)
         {
@@ -62,18 +66,25 @@ internal static class RestoreVerb
             }
 
             LocalDatabase source = Read(file, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out bool asksLocalTime);
-            (IReadOnlyList<string> tables, long bytes, bool enforcesKeys, ulong index) =
-                await InspectAsync(run, connection, cancellation);
-            if (asksLocalTime
+            (IReadOnlyList<string> tables, long bytes, bool enforcesKeys, ulong index) = await InspectAsync(
+                run,
+                connection,
+                cancellation
+            );
+            if (
+                asksLocalTime
                 && await ClusterTimeZone.GetAsync(run, connection, cancellation) is { Length: > 0 } name
-                && name != SqlTimeZone.Utc.Name)
+                && name != SqlTimeZone.Utc.Name
+            )
             {
                 SqlTimeZone zone = ClusterTimeZone.Find(name, "the cluster's time zone");
                 source = Read(file, scratch, run.SqliteLibrary, zone, out _);
             }
 
-            string? safety = tables.Count == 0 || run.Typed.GetValue(noCopy) ? null
-                : run.Typed.GetValue(copy) ?? string.Create(CultureInfo.InvariantCulture, $"before-{index}.db");
+            string? safety =
+                tables.Count == 0 || run.Typed.GetValue(noCopy)
+                    ? null
+                    : run.Typed.GetValue(copy) ?? string.Create(CultureInfo.InvariantCulture, $"before-{index}.db");
             if (safety is not null)
             {
                 Backup.ThrowIfExists(safety, replaces: false, "--safety-copy names another; nothing was changed");
@@ -88,28 +99,46 @@ internal static class RestoreVerb
             string plan = Describe(connection, given, source, tables, bytes, safety);
             if (run.Typed.GetValue(dryRun))
             {
-                await run.Terminal.Out.WriteAsync(run.IsJson ? Json("RestorePlan", given, source, tables, safety, null) : $"{plan}nothing was changed\n");
+                await run.Terminal.Out.WriteAsync(
+                    run.IsJson
+                        ? Json("RestorePlan", given, source, tables, safety, null)
+                        : $"{plan}nothing was changed\n"
+                );
                 return 0;
             }
 
             await ConfirmAsync(run, plan, tables, run.Typed.GetValue(yes), cancellation);
             if (safety is not null)
             {
-                Backup made = await Backup.FetchAsync(run, connection, safety, replaces: false, isStale: false, cancellation);
+                Backup made = await Backup.FetchAsync(
+                    run,
+                    connection,
+                    safety,
+                    replaces: false,
+                    isStale: false,
+                    cancellation
+                );
                 run.Inform($"safety copy: {made.Database.Path}  {made.Database.Summary}");
             }
 
             ulong at = await DatabaseUpload.SendAsync(run, connection, source.Path, "the database", cancellation);
-            await run.Terminal.Out.WriteAsync(run.IsJson
-                ? Json("Restored", given, source, tables, safety, at)
-                : $"restored {given} at index {Words.Number(at)}: {source.Summary}\n{(safety is null ? "" : $"to go back: {run.Terminal.Name} restore {safety}\n")}");
+            await run.Terminal.Out.WriteAsync(
+                run.IsJson
+                    ? Json("Restored", given, source, tables, safety, at)
+                    : $"restored {given} at index {Words.Number(at)}: {source.Summary}\n{(safety is null ? "" : $"to go back: {run.Terminal.Name} restore {safety}\n")}"
+            );
             return 0;
         });
     }
 
     // Makes a private copy to upload, so that no other process can modify it.
     private static LocalDatabase Read(
-        string path, ScratchDirectory scratch, string? library, SqlTimeZone timeZone, out bool asksLocalTime)
+        string path,
+        ScratchDirectory scratch,
+        string? library,
+        SqlTimeZone timeZone,
+        out bool asksLocalTime
+    )
     {
         asksLocalTime = false;
         if (!File.Exists(path))
@@ -150,18 +179,35 @@ internal static class RestoreVerb
             file.CopyTo(copy);
             return LocalDatabase.Check(copy, library, isToBeLoaded: true);
         }
-        catch (Exception unreadable) when (unreadable is DatabaseFileException or IOException or InvalidDataException
-            or UnauthorizedAccessException)
+        catch (Exception unreadable)
+            when (unreadable
+                    is DatabaseFileException
+                        or IOException
+                        or InvalidDataException
+                        or UnauthorizedAccessException
+            )
         {
             // Only reread the file if it could be opened.
             bool isDatabase = content != path || (unreadable is DatabaseFileException && IsDatabase(path));
-            throw new FailureException(new Failure(FailureCode.Refused, isDatabase ? $"'{path}' can't be read as a database" : $"'{path}' is neither a database nor SQL that makes one")
-            {
-                Facts = isDatabase && unreadable.Message.Contains("malformed database schema", StringComparison.Ordinal)
-                    ? [unreadable.Message, "a newer SQLite may have made it. Which version graft has: graft help limits"]
-                    : [unreadable.Message],
-                Outcome = Outcome.NotApplied,
-            });
+            throw new FailureException(
+                new Failure(
+                    FailureCode.Refused,
+                    isDatabase
+                        ? $"'{path}' can't be read as a database"
+                        : $"'{path}' is neither a database nor SQL that makes one"
+                )
+                {
+                    Facts =
+                        isDatabase && unreadable.Message.Contains("malformed database schema", StringComparison.Ordinal)
+                            ?
+                            [
+                                unreadable.Message,
+                                "a newer SQLite may have made it. Which version graft has: graft help limits",
+                            ]
+                            : [unreadable.Message],
+                    Outcome = Outcome.NotApplied,
+                }
+            );
         }
     }
 
@@ -184,20 +230,27 @@ internal static class RestoreVerb
     {
         Span<byte> head = stackalloc byte[16];
         using FileStream file = File.OpenRead(path);
-        return file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false) == head.Length && head.SequenceEqual("SQLite format 3\0"u8);
+        return file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false) == head.Length
+            && head.SequenceEqual("SQLite format 3\0"u8);
     }
 
     private static async Task<(IReadOnlyList<string> Tables, long Bytes, bool EnforcesKeys, ulong Index)> InspectAsync(
-        Invocation run, Connection connection, CancellationToken cancellation)
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellation
+    )
     {
-        var query = new SqlQuery(
-        [
+        var query = new SqlQuery([
             new SqlStatement(
                 "SELECT m.name FROM sqlite_master AS m WHERE m.type='table' AND m.name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND m.name NOT LIKE '\\_graft\\_%' ESCAPE '\\' "
-                + "AND NOT EXISTS (SELECT 1 FROM sqlite_master AS v WHERE v.sql LIKE 'CREATE VIRTUAL%' AND substr(m.name, 1, length(v.name) + 1) = v.name || '_') ORDER BY m.name"),
+                    + "AND NOT EXISTS (SELECT 1 FROM sqlite_master AS v WHERE v.sql LIKE 'CREATE VIRTUAL%' AND substr(m.name, 1, length(v.name) + 1) = v.name || '_') ORDER BY m.name"
+            ),
             new SqlStatement("SELECT page_count * 4096 FROM pragma_page_count"),
             new SqlStatement("PRAGMA foreign_keys"),
-        ]) { TimeMax = run.Timeout };
+        ])
+        {
+            TimeMax = run.Timeout,
+        };
         (SqlAnswer answer, ulong index) = await connection.CallAsync(
             CallKind.Read,
             async (client, cancel) =>
@@ -205,7 +258,8 @@ internal static class RestoreVerb
                 QueryResult read = await client.QueryAsync(SqlWire.Encode(query), default, default, cancel);
                 return (SqlWire.DecodeAnswer(read.Answer), read.Applied.Value);
             },
-            cancellation);
+            cancellation
+        );
         if (answer.FirstFailure is { } failure)
         {
             throw new FailureException(FailureMap.OfSql(failure, "", Outcome.NotApplied));
@@ -216,60 +270,96 @@ internal static class RestoreVerb
             [.. Enumerable.Range(0, rows[0].Count).Select(row => rows[0][row][0].Text)],
             rows[1][0][0].Integer,
             rows[2][0][0].Integer != 0,
-            index);
+            index
+        );
     }
 
-    private static string Describe(Connection connection, string path, LocalDatabase source, IReadOnlyList<string> tables, long bytes, string? safety)
+    private static string Describe(
+        Connection connection,
+        string path,
+        LocalDatabase source,
+        IReadOnlyList<string> tables,
+        long bytes,
+        string? safety
+    )
     {
         var text = new StringBuilder();
-        text.Append(tables.Count == 0
-            ? $"plan: fill cluster {connection.Client.Cluster}, which has no tables\n"
-            : $"plan: replace ALL data of cluster {connection.Client.Cluster}\n  now    {Words.Count(tables.Count, "table")}, {Words.Bytes(bytes)}: {Some(tables)}\n");
-        text.Append($"  {(tables.Count == 0 ? "with " : "after")}  {source.Summary}: {Some([.. source.Tables.Select(static table => table.Name)])}\n         from {path}\n");
-        text.Append(tables.Count == 0 ? "" : safety is null ? "  no safety copy is made\n" : $"  the data of now is saved as {safety} first\n");
+        text.Append(
+            tables.Count == 0
+                ? $"plan: fill cluster {connection.Client.Cluster}, which has no tables\n"
+                : $"plan: replace ALL data of cluster {connection.Client.Cluster}\n  now    {Words.Count(tables.Count, "table")}, {Words.Bytes(bytes)}: {Some(tables)}\n"
+        );
+        text.Append(
+            $"  {(tables.Count == 0 ? "with " : "after")}  {source.Summary}: {Some([.. source.Tables.Select(static table => table.Name)])}\n         from {path}\n"
+        );
+        text.Append(
+            tables.Count == 0 ? ""
+            : safety is null ? "  no safety copy is made\n"
+            : $"  the data of now is saved as {safety} first\n"
+        );
         return text.ToString();
     }
 
-    private static string Some(IReadOnlyList<string> names) => names.Count switch
-    {
-        0 => "none",
-        <= 3 => string.Join(", ", names),
-        _ => $"{string.Join(", ", names.Take(3))} ...",
-    };
+    private static string Some(IReadOnlyList<string> names) =>
+        names.Count switch
+        {
+            0 => "none",
+            <= 3 => string.Join(", ", names),
+            _ => $"{string.Join(", ", names.Take(3))} ...",
+        };
 
-    private static async Task ConfirmAsync(Invocation run, string plan, IReadOnlyList<string> tables, bool isGiven, CancellationToken cancellation)
+    private static async Task ConfirmAsync(
+        Invocation run,
+        string plan,
+        IReadOnlyList<string> tables,
+        bool isGiven,
+        CancellationToken cancellation
+    )
     {
         if (isGiven || tables.Count == 0)
         {
             return;
         }
 
-        await ConfirmationPrompt.ConfirmWithWordAsync(run, $"{plan}Type replace to go on", "replace", new Failure(FailureCode.Refused, "replacing all data needs confirmation")
-        {
-            Facts = [$"the cluster has {Words.Count(tables.Count, "table")}: {Some(tables)}"],
-            Outcome = Outcome.NotApplied,
-            Hints = ["add --dry-run to see the plan, or --yes to carry it out"],
-        }, cancellation);
+        await ConfirmationPrompt.ConfirmWithWordAsync(
+            run,
+            $"{plan}Type replace to go on",
+            "replace",
+            new Failure(FailureCode.Refused, "replacing all data needs confirmation")
+            {
+                Facts = [$"the cluster has {Words.Count(tables.Count, "table")}: {Some(tables)}"],
+                Outcome = Outcome.NotApplied,
+                Hints = ["add --dry-run to see the plan, or --yes to carry it out"],
+            },
+            cancellation
+        );
     }
 
-    private static string Json(string kind, string path, LocalDatabase source, IReadOnlyList<string> tables, string? safety, ulong? index) => JsonText.OfKind(kind, json =>
-    {
-        json.WriteString("file", path);
-        json.WriteNumber("bytes", source.Bytes);
-        json.WriteNumber("tables", source.Tables.Count);
-        json.WriteNumber("rows", source.Rows);
-        json.WriteStartArray("brokenKeys");
-        foreach (string broken in source.BrokenKeys)
+    private static string Json(
+        string kind,
+        string path,
+        LocalDatabase source,
+        IReadOnlyList<string> tables,
+        string? safety,
+        ulong? index
+    ) => JsonText.OfKind(kind, json =>
         {
-            json.WriteStringValue(broken);
-        }
+            json.WriteString("file", path);
+            json.WriteNumber("bytes", source.Bytes);
+            json.WriteNumber("tables", source.Tables.Count);
+            json.WriteNumber("rows", source.Rows);
+            json.WriteStartArray("brokenKeys");
+            foreach (string broken in source.BrokenKeys)
+            {
+                json.WriteStringValue(broken);
+            }
 
-        json.WriteEndArray();
-        json.WriteNumber("replacedTables", tables.Count);
-        json.WriteString("safetyCopy", safety);
-        if (index is { } at)
-        {
-            json.WriteNumber("index", at);
-        }
-    });
+            json.WriteEndArray();
+            json.WriteNumber("replacedTables", tables.Count);
+            json.WriteString("safetyCopy", safety);
+            if (index is { } at)
+            {
+                json.WriteNumber("index", at);
+            }
+        });
 }

@@ -13,11 +13,13 @@ internal static class RunVerb
     private static readonly TimeSpan DefaultElection = TimeSpan.FromSeconds(3);
 
     private static readonly Argument<string[]> Words = TrailingArguments.NewArgument(
-        "The program and its arguments, behind --. In front of -- may stand the address of this machine: host:port");
+        "The program and its arguments, behind --. In front of -- may stand the address of this machine: host:port"
+    );
 
     private static readonly Option<string[]> Database = new("--database")
     {
-        Description = "A SQLite file of the program; several times for several files", HelpName = "file",
+        Description = "A SQLite file of the program; several times for several files",
+        HelpName = "file",
     };
 
     private static readonly Option<string[]> Listen = new("--listen")
@@ -50,7 +52,10 @@ internal static class RunVerb
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         var verb = new GraftVerb(
-            Name, "Run a program with a SQLite file on one of several machines", VerbGroup.Membership)
+            Name,
+            "Run a program with a SQLite file on one of several machines",
+            VerbGroup.Membership
+        )
         {
             Arguments = { Words },
             Options = { Database, Listen, TrustProxy, ListenProxy, ListenBytes, Archive },
@@ -87,15 +92,16 @@ internal static class RunVerb
         {
             throw Failure.Usage(
                 command.Length == 0 ? "run needs the program behind --" : $"'{before[1]}' stands in front of --",
-                "graft run --database db.sqlite3 -- PROGRAM ARGUMENTS");
+                "graft run --database db.sqlite3 -- PROGRAM ARGUMENTS"
+            );
         }
 
-        NodeAddress listen = before is [var typed] ? SeedList.ReadOne(typed, "run")
+        NodeAddress listen =
+            before is [var typed] ? SeedList.ReadOne(typed, "run")
             : run.Seeds.Addresses is [var only] ? only
             : OwnAddress.Find(run.Seeds.Addresses);
         NodeStart start = StartVerb.Read(run, listen);
-        start.Server.ConfigureNode += node =>
-            node.ElectionTimeout = StartVerb.ReadElection(run) ?? DefaultElection;
+        start.Server.ConfigureNode += node => node.ElectionTimeout = StartVerb.ReadElection(run) ?? DefaultElection;
         return start with
         {
             Unchanged = new ProgramOptions
@@ -134,34 +140,42 @@ internal static class RunVerb
         if (run.Text(Archive, SettingCatalog.Archive) is not null)
         {
             string source = run.SourceOf(Archive, SettingCatalog.Archive);
-            throw new FailureException(new Failure(FailureCode.Usage, $"{source}: graft run doesn't support an archive")
-            {
-                Facts =
-                [
-                    "the archive would contain none of the program's data",
-                    "remove the setting, and back up the program's databases regularly",
-                ],
-                Hints = ["graft backup FILE"],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Usage, $"{source}: graft run doesn't support an archive")
+                {
+                    Facts =
+                    [
+                        "the archive would contain none of the program's data",
+                        "remove the setting, and back up the program's databases regularly",
+                    ],
+                    Hints = ["graft backup FILE"],
+                }
+            );
         }
     }
 
     private static ProgramDatabase[] ReadDatabases(string[] paths)
     {
         ProgramDatabase[] databases =
-            [.. paths.Select(static path => new ProgramDatabase(Path.GetFileName(path), path))];
+        [
+            .. paths.Select(static path => new ProgramDatabase(Path.GetFileName(path), path)),
+        ];
         if (databases.Length == 0)
         {
             throw Failure.Usage(
                 "--database is missing: the SQLite file that the program uses",
-                "graft run --database db.sqlite3 -- PROGRAM ARGUMENTS");
+                "graft run --database db.sqlite3 -- PROGRAM ARGUMENTS"
+            );
         }
 
         // Databases are identified by file name, because machines may keep them in different directories.
-        string? twice = databases.GroupBy(static each => each.Name, StringComparer.Ordinal)
-            .FirstOrDefault(static same => same.Count() > 1)?.Key;
-        return twice is null ? databases : throw Failure.Usage(
-            $"--database: two files are called {twice}, and each needs a name of its own");
+        string? twice = databases
+            .GroupBy(static each => each.Name, StringComparer.Ordinal)
+            .FirstOrDefault(static same => same.Count() > 1)
+            ?.Key;
+        return twice is null
+            ? databases
+            : throw Failure.Usage($"--database: two files are called {twice}, and each needs a name of its own");
     }
 
     private static TrustedProxies ReadProxies(Invocation run)
@@ -172,7 +186,8 @@ internal static class RunVerb
         try
         {
             return TrustedProxies.Parse(
-                text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries));
+                text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            );
         }
         catch (FormatException wrong)
         {
@@ -181,8 +196,7 @@ internal static class RunVerb
         }
     }
 
-    private static IEnumerable<AppProxyOptions> ReadListeners(
-        Invocation run, Option<string[]> option, ForwardMode mode)
+    private static IEnumerable<AppProxyOptions> ReadListeners(Invocation run, Option<string[]> option, ForwardMode mode)
     {
         foreach (string text in run.Typed.GetValue(option) ?? [])
         {

@@ -34,14 +34,16 @@ internal static class ServedNode
         ProgramMachine.EnsureSameKind(data, program);
         if (read.Unchanged is null && Directory.Exists(ProgramNode.PagesIn(data)))
         {
-            throw new FailureException(new Failure(FailureCode.Refused, $"{data} belongs to a node of graft run")
-            {
-                Facts =
-                [
-                    "the databases of its program need it",
-                    "start it by the same graft run as before, or name another directory by --data",
-                ],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"{data} belongs to a node of graft run")
+                {
+                    Facts =
+                    [
+                        "the databases of its program need it",
+                        "start it by the same graft run as before, or name another directory by --data",
+                    ],
+                }
+            );
         }
 
         bool isNew = DataDirectory.IsNew(data);
@@ -53,7 +55,8 @@ internal static class ServedNode
                 run,
                 $"graft {GraftVersion.Text}  ({framework})\ndata    {data}{(isNew ? "  new" : "")}\n"
                     + (program is not null ? $"machine {program.Path}{life}\n" : "")
-                    + (isNew ? DescribeFirst(start) : ""));
+                    + (isNew ? DescribeFirst(start) : "")
+            );
         }
 
         using IDisposable? survived = FileSizeSignal.Survive(loggers.CreateLogger("Graft"));
@@ -72,25 +75,30 @@ internal static class ServedNode
 
         if (node.IsRemoved)
         {
-            throw new FailureException(new Failure(FailureCode.Refused, "this node was removed from its cluster")
-            {
-                Facts =
-                [
-                    $"cluster {node.Cluster} has no member {node.Id} any more",
-                    $"to have it back as a new member, delete {data} and start it again",
-                ],
-                Hints = [$"graft start {start.Listen} -c {(start.Join.Count == 0 ? "MEMBER" : start.Join[0])}"],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Refused, "this node was removed from its cluster")
+                {
+                    Facts =
+                    [
+                        $"cluster {node.Cluster} has no member {node.Id} any more",
+                        $"to have it back as a new member, delete {data} and start it again",
+                    ],
+                    Hints = [$"graft start {start.Listen} -c {(start.Join.Count == 0 ? "MEMBER" : start.Join[0])}"],
+                }
+            );
         }
 
         await whole;
         Task ready = ReportReadyAsync(run, node, stop.Token);
         _ = ReportOtherClusterAsync(run, node.OtherCluster, data);
         NodeEnd end = await node.RunAsync(
-            () => run.Inform(
-                "removed from its cluster; it idles until it's taken in again: "
-                + $"graft member add {node.Address} -c PEER"),
-            stop.Token);
+            () =>
+                run.Inform(
+                    "removed from its cluster; it idles until it's taken in again: "
+                        + $"graft member add {node.Address} -c PEER"
+                ),
+            stop.Token
+        );
         await stop.CancelAsync();
         await ready;
         int exitCode = await node.EndProgramAsync();
@@ -98,10 +106,14 @@ internal static class ServedNode
         {
             case NodeEndKind.Failed:
                 throw new FailureException(
-                    new Failure(FailureCode.Error, "the node can't go on") { Facts = [end.Message] });
+                    new Failure(FailureCode.Error, "the node can't go on") { Facts = [end.Message] }
+                );
             case NodeEndKind.Removed:
                 await PrintAsync(
-                    run, "NodeRemoved", $"removed from its cluster; {data} is left in place, and can be deleted");
+                    run,
+                    "NodeRemoved",
+                    $"removed from its cluster; {data} is left in place, and can be deleted"
+                );
                 break;
             default:
                 await PrintAsync(run, "NodeStopped", "stopped; it stays a member");
@@ -111,13 +123,14 @@ internal static class ServedNode
         return exitCode;
     }
 
-    private static string DescribeFirst(ServerOptions start) => (start.Found, start.Join.Count == 0) switch
-    {
-        (true, true) => "new     founding a cluster\n",
-        (true, false) => $"new     founding a cluster, unless one of {string.Join(", ", start.Join)} has one\n",
-        (false, false) => $"join    through {string.Join(", ", start.Join)}\n",
-        (false, true) => "join    through a member that looks for this node, or by graft bootstrap\n",
-    };
+    private static string DescribeFirst(ServerOptions start) =>
+        (start.Found, start.Join.Count == 0) switch
+        {
+            (true, true) => "new     founding a cluster\n",
+            (true, false) => $"new     founding a cluster, unless one of {string.Join(", ", start.Join)} has one\n",
+            (false, false) => $"join    through {string.Join(", ", start.Join)}\n",
+            (false, true) => "join    through a member that looks for this node, or by graft bootstrap\n",
+        };
 
     private static async Task<NodeHost> BeginAsync(NodeStart read, CancellationToken cancellation)
     {
@@ -133,7 +146,8 @@ internal static class ServedNode
                 "no cluster was founded",
                 refused,
                 "graft member list",
-                "graft start ADDRESS -c PEER");
+                "graft start ADDRESS -c PEER"
+            );
         }
         catch (OutdatedDirectoryException refused)
         {
@@ -141,7 +155,8 @@ internal static class ServedNode
                 FailureCode.Refused,
                 $"{start.DataDirectory} is an older copy of this node's data",
                 refused,
-                "graft help replace-a-machine");
+                "graft help replace-a-machine"
+            );
         }
         catch (StorageRefusedException refused)
         {
@@ -151,14 +166,19 @@ internal static class ServedNode
         {
             throw Failed(FailureCode.Usage, "the node can't be started like this", wrong);
         }
-        catch (Exception denied) when (
-            denied is UnauthorizedAccessException or DiskException { Error: DiskError.Denied })
+        catch (Exception denied)
+            when (denied is UnauthorizedAccessException or DiskException { Error: DiskError.Denied })
         {
             throw DataDirectory.Denied(start.DataDirectory!, denied);
         }
-        catch (Exception failed) when (
-            failed is IOException or GraftException or StorageFailedException or DiskException
-                or System.Net.Sockets.SocketException)
+        catch (Exception failed)
+            when (failed
+                    is IOException
+                        or GraftException
+                        or StorageFailedException
+                        or DiskException
+                        or System.Net.Sockets.SocketException
+            )
         {
             throw Failed(FailureCode.Error, "the node didn't start", failed);
         }
@@ -169,12 +189,11 @@ internal static class ServedNode
     }
 
     private static FailureException Failed(
-        FailureCode code, string message, Exception because, params string[] hints) =>
-        new(new Failure(code, message)
-        {
-            Facts = [ExceptionText.Of(because)],
-            Hints = [.. hints],
-        });
+        FailureCode code,
+        string message,
+        Exception because,
+        params string[] hints
+    ) => new(new Failure(code, message) { Facts = [ExceptionText.Of(because)], Hints = [.. hints] });
 
     // Reports a missing majority early, so that an operator or script that starts the other members next can continue.
     private static async Task ReportReadyAsync(Invocation run, NodeHost node, CancellationToken stop)
@@ -185,7 +204,8 @@ internal static class ServedNode
             const string Why = "it takes no writes yet: too few members of its cluster answer";
             await PrintAsync(
                 run,
-                run.IsJson ? OfNode("NodeWaiting", node) : $"waits   {Describe(node)}\n        {Why}\n{stopping}");
+                run.IsJson ? OfNode("NodeWaiting", node) : $"waits   {Describe(node)}\n        {Why}\n{stopping}"
+            );
             stopping = "";
             while (!stop.IsCancellationRequested && !await node.TakesWritesAsync(ReadyTimeout, stop))
             {
@@ -203,19 +223,22 @@ internal static class ServedNode
     private static string Describe(NodeHost node) => $"{node.Address}  node {node.Id}  cluster {node.Cluster}";
 
     private static string OfNode(string kind, NodeHost node) => JsonText.OfKind(kind, json =>
-    {
-        json.WriteString("address", node.Address.ToString());
-        json.WriteString("id", node.Id);
-        json.WriteString("cluster", node.Cluster);
-    });
+        {
+            json.WriteString("address", node.Address.ToString());
+            json.WriteString("id", node.Id);
+            json.WriteString("cluster", node.Cluster);
+        });
 
     // The node runs and appears healthy. The only symptom is its absence from the intended cluster.
     private static async Task ReportOtherClusterAsync(Invocation run, Task<string> found, string data)
     {
         string what = await found;
-        await PrintAsync(run, run.IsJson
-            ? JsonText.OfKind("OtherCluster", json => json.WriteString("message", what))
-            : $"wrong cluster? {what} To join them, start it with another directory than {data}.\n");
+        await PrintAsync(
+            run,
+            run.IsJson
+                ? JsonText.OfKind("OtherCluster", json => json.WriteString("message", what))
+                : $"wrong cluster? {what} To join them, start it with another directory than {data}.\n"
+        );
     }
 
     private static Task PrintAsync(Invocation run, string kind, string text) =>
@@ -230,9 +253,7 @@ internal static class ServedNode
             bool isProgram = run.Typed.CommandResult.Command.Name == RunVerb.Name;
             await (isProgram ? run.Terminal.Error : run.Terminal.Out).WriteAsync(text);
         }
-        catch (IOException closed) when (Terminal.IsClosedOutput(closed))
-        {
-        }
+        catch (IOException closed) when (Terminal.IsClosedOutput(closed)) { }
     }
 
     // Standard input closes when the process holding the other end exits, for whatever reason.

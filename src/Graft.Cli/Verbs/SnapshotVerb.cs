@@ -9,41 +9,46 @@ internal static class SnapshotVerb
     {
         var verb = new GraftVerb("snapshot", "Take and show snapshots, which keep a node's log short", VerbGroup.Safety)
         {
-            Remarks =
-            [
-                "Nodes take snapshots by themselves. To keep a copy of your data, use graft",
-                "backup.",
-            ],
+            Remarks = ["Nodes take snapshots by themselves. To keep a copy of your data, use graft", "backup."],
         };
-        verb.Subcommands.Add(verbs.With(
-            new GraftVerb("now", "Take a snapshot on the node of -c, and wait until it's done") { Examples = ["graft snapshot now -c 127.0.0.1:8081"] },
-            async (run, cancellation) =>
-            {
-                using var http = new NodeHttp(run, run.Seeds.Addresses);
-                HttpResponseMessage answer;
-                await using (WaitNotice.Begin(run, "waiting for the snapshot"))
+        verb.Subcommands.Add(
+            verbs.With(
+                new GraftVerb("now", "Take a snapshot on the node of -c, and wait until it's done")
                 {
-                    answer = await http.SendAsync(HttpMethod.Post, "snapshot", null, cancellation);
-                }
+                    Examples = ["graft snapshot now -c 127.0.0.1:8081"],
+                },
+                async (run, cancellation) =>
+                {
+                    using var http = new NodeHttp(run, run.Seeds.Addresses);
+                    HttpResponseMessage answer;
+                    await using (WaitNotice.Begin(run, "waiting for the snapshot"))
+                    {
+                        answer = await http.SendAsync(HttpMethod.Post, "snapshot", null, cancellation);
+                    }
 
-                using (answer)
-                {
-                    string? index = answer.Headers.TryGetValues("X-Graft-Index", out IEnumerable<string>? values) ? values.First() : null;
-                    await run.Terminal.Out.WriteAsync(run.IsJson
-                        ? JsonText.OfKind("Snapshot", json =>
-                        {
-                            json.WriteString("node", http.Node.ToString());
-                            json.WriteBoolean("taken", index is not null);
-                            if (index is not null)
-                            {
-                                json.WriteNumber("index", ulong.Parse(index, CultureInfo.InvariantCulture));
-                            }
-                        })
-                        : index is null ? $"{http.Node} has one already that nothing has followed\n"
-                        : $"{http.Node} has a snapshot at index {Words.Number(ulong.Parse(index, CultureInfo.InvariantCulture))}\n");
-                    return 0;
+                    using (answer)
+                    {
+                        string? index = answer.Headers.TryGetValues("X-Graft-Index", out IEnumerable<string>? values)
+                            ? values.First()
+                            : null;
+                        await run.Terminal.Out.WriteAsync(
+                            run.IsJson ? JsonText.OfKind("Snapshot", json =>
+                                {
+                                    json.WriteString("node", http.Node.ToString());
+                                    json.WriteBoolean("taken", index is not null);
+                                    if (index is not null)
+                                    {
+                                        json.WriteNumber("index", ulong.Parse(index, CultureInfo.InvariantCulture));
+                                    }
+                                })
+                            : index is null ? $"{http.Node} has one already that nothing has followed\n"
+                            : $"{http.Node} has a snapshot at index {Words.Number(ulong.Parse(index, CultureInfo.InvariantCulture))}\n"
+                        );
+                        return 0;
+                    }
                 }
-            }));
+            )
+        );
         verb.Subcommands.Add(SnapshotFiles.List(verbs));
         verb.Subcommands.Add(SnapshotFiles.Show(verbs));
         return verb;

@@ -9,8 +9,17 @@ internal static class SqlVerb
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var sql = new Argument<string?>("sql") { Description = "Statements to run. Without them the shell reads from the standard input", Arity = ArgumentArity.ZeroOrOne };
-        Option<string?> mode = Globals.Choice("--mode", null, "How rows are printed", [.. Enum.GetNames<ShellMode>().Select(name => name.ToLowerInvariant())]);
+        var sql = new Argument<string?>("sql")
+        {
+            Description = "Statements to run. Without them the shell reads from the standard input",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        Option<string?> mode = Globals.Choice(
+            "--mode",
+            null,
+            "How rows are printed",
+            [.. Enum.GetNames<ShellMode>().Select(name => name.ToLowerInvariant())]
+        );
         var verb = new GraftVerb(Name, "SQL shell", VerbGroup.Machine)
         {
             Arguments = { sql },
@@ -26,7 +35,12 @@ internal static class SqlVerb
         verb.Aliases.Add("shell");
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
-            var settings = new ShellSettings { Mode = ModeOf(run, run.Typed.GetValue(mode)), HasHeaders = run.HasHeader, ShowsChanges = run.Terminal.IsOutputTerminal };
+            var settings = new ShellSettings
+            {
+                Mode = ModeOf(run, run.Typed.GetValue(mode)),
+                HasHeaders = run.HasHeader,
+                ShowsChanges = run.Terminal.IsOutputTerminal,
+            };
             await using var output = new ShellOutput(run.Terminal);
             await using var session = new ShellSession(run, connection, settings, output);
             if (run.Typed.GetValue(sql) is { } typed)
@@ -42,20 +56,25 @@ internal static class SqlVerb
         });
     }
 
-    private static ShellMode ModeOf(Invocation run, string? typed) => typed is null
-        ? run.Format switch
-        {
-            OutputFormat.Json => ShellMode.Json,
-            OutputFormat.Jsonl => ShellMode.Jsonl,
-            OutputFormat.Csv => ShellMode.Csv,
-            OutputFormat.Sheet => ShellMode.Sheet,
-            _ => run.Terminal.IsInputTerminal ? ShellMode.Box : ShellMode.Table,
-        }
-        : Enum.TryParse(typed, ignoreCase: true, out ShellMode mode) && typed.All(char.IsAsciiLetter)
-            ? mode
-            : throw Failure.Usage($"--mode: there is no mode '{typed}'");
+    private static ShellMode ModeOf(Invocation run, string? typed) =>
+        typed is null
+            ? run.Format switch
+            {
+                OutputFormat.Json => ShellMode.Json,
+                OutputFormat.Jsonl => ShellMode.Jsonl,
+                OutputFormat.Csv => ShellMode.Csv,
+                OutputFormat.Sheet => ShellMode.Sheet,
+                _ => run.Terminal.IsInputTerminal ? ShellMode.Box : ShellMode.Table,
+            }
+        : Enum.TryParse(typed, ignoreCase: true, out ShellMode mode) && typed.All(char.IsAsciiLetter) ? mode
+        : throw Failure.Usage($"--mode: there is no mode '{typed}'");
 
-    private static async Task<int> RunScriptAsync(Invocation run, ShellSession session, ShellSettings settings, CancellationToken cancellation)
+    private static async Task<int> RunScriptAsync(
+        Invocation run,
+        ShellSession session,
+        ShellSettings settings,
+        CancellationToken cancellation
+    )
     {
         int code = 0;
         while (!session.IsOver && await run.Terminal.In.ReadLineAsync(cancellation) is { } line)

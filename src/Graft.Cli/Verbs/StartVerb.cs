@@ -22,52 +22,124 @@ internal static class StartVerb
 
     private static readonly Argument<string?> Address = new("address")
     {
-        Description = $"Where the node listens, for other nodes and for clients: host:port (default {SeedList.Default})",
+        Description =
+            $"Where the node listens, for other nodes and for clients: host:port (default {SeedList.Default})",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private static readonly Option<string?> Data = new("--data") { Description = "The node's data directory (default graft-data/HOST-PORT)", HelpName = "dir" };
-    private static readonly Option<string?> Advertise = new("--advertise") { Description = "Where others reach the node, if that isn't where it listens", HelpName = "host:port" };
-    private static readonly Option<bool> Bootstrap = new("--bootstrap") { Description = "Create a new cluster. The same as -c with the node's own address" };
-    private static readonly Option<bool> NoBootstrap = new("--no-bootstrap") { Description = "Never create a cluster. Join one, or wait for graft bootstrap" };
-    private static readonly Option<bool> ForceNew = new("--force-new") { Description = "Create a new cluster even if this address belongs to another one" };
-    private static readonly Option<bool> Learner = new("--learner") { Description = "Join without a vote: the node has all data and answers reads" };
-    private static readonly Option<string?> Election = new("--election-timeout") { Description = "How long a node waits for a silent leader before it starts an election, the same on every node (default 500ms)", HelpName = "time" };
-    private static readonly Option<string?> Level = Globals.Choice("--log-level", null, "How much the node logs, to the error output (default info)", Levels);
-    private static readonly Option<string?> Name = new("--name") { Description = "A name for the node, for graft status and other lists", HelpName = "name" };
+    private static readonly Option<string?> Data = new("--data")
+    {
+        Description = "The node's data directory (default graft-data/HOST-PORT)",
+        HelpName = "dir",
+    };
+    private static readonly Option<string?> Advertise = new("--advertise")
+    {
+        Description = "Where others reach the node, if that isn't where it listens",
+        HelpName = "host:port",
+    };
+    private static readonly Option<bool> Bootstrap = new("--bootstrap")
+    {
+        Description = "Create a new cluster. The same as -c with the node's own address",
+    };
+    private static readonly Option<bool> NoBootstrap = new("--no-bootstrap")
+    {
+        Description = "Never create a cluster. Join one, or wait for graft bootstrap",
+    };
+    private static readonly Option<bool> ForceNew = new("--force-new")
+    {
+        Description = "Create a new cluster even if this address belongs to another one",
+    };
+    private static readonly Option<bool> Learner = new("--learner")
+    {
+        Description = "Join without a vote: the node has all data and answers reads",
+    };
+    private static readonly Option<string?> Election = new("--election-timeout")
+    {
+        Description =
+            "How long a node waits for a silent leader before it starts an election, the same on every node (default 500ms)",
+        HelpName = "time",
+    };
+    private static readonly Option<string?> Level = Globals.Choice(
+        "--log-level",
+        null,
+        "How much the node logs, to the error output (default info)",
+        Levels
+    );
+    private static readonly Option<string?> Name = new("--name")
+    {
+        Description = "A name for the node, for graft status and other lists",
+        HelpName = "name",
+    };
     private static readonly Option<bool> AllowAnybody = new("--allow-anonymous")
     {
-        Description = "Accept other machines without --secret-file. Any program that reaches the port may do everything",
+        Description =
+            "Accept other machines without --secret-file. Any program that reaches the port may do everything",
     };
 
-    private static readonly Option<string?> Machine = new("--fsm") { Description = "Use a program of your own in the place of SQLite, the same on every node", HelpName = "program" };
-    private static readonly Option<string?> Protocol = Globals.Choice("--fsm-protocol", null, "Run that program once for each command (default), or keep it running and send it lines of JSON", "once", "lines");
-    private static readonly Option<string?> Sqlite = new("--sqlite") { Description = "Use another SQLite library, by path or name, the same on every node (default bundled)", HelpName = "library" };
-    private static readonly Option<string?> Keys = Globals.Choice("--foreign-keys", null, "Whether a new cluster enforces foreign keys (default on)", "on", "off");
+    private static readonly Option<string?> Machine = new("--fsm")
+    {
+        Description = "Use a program of your own in the place of SQLite, the same on every node",
+        HelpName = "program",
+    };
+    private static readonly Option<string?> Protocol = Globals.Choice(
+        "--fsm-protocol",
+        null,
+        "Run that program once for each command (default), or keep it running and send it lines of JSON",
+        "once",
+        "lines"
+    );
+    private static readonly Option<string?> Sqlite = new("--sqlite")
+    {
+        Description = "Use another SQLite library, by path or name, the same on every node (default bundled)",
+        HelpName = "library",
+    };
+    private static readonly Option<string?> Keys = Globals.Choice(
+        "--foreign-keys",
+        null,
+        "Whether a new cluster enforces foreign keys (default on)",
+        "on",
+        "off"
+    );
     private static readonly Option<string?> Zone = new("--time-zone")
     {
-        Description = "What a new cluster takes for SQL's 'localtime', such as Europe/Berlin", HelpName = "zone",
+        Description = "What a new cluster takes for SQL's 'localtime', such as Europe/Berlin",
+        HelpName = "zone",
     };
 
-    private static readonly Option<string[]> AllowHost = new("--allow-host") { Description = "Accept HTTP requests to this host name; * for any name. Addresses are always accepted", HelpName = "name" };
-    private static readonly Option<bool> RequireCert = new("--require-cert") { Description = "Accept only clients with a certificate of --ca" };
-    private static readonly Option<bool> AllowPlain = new("--allow-plain") { Description = "Accept connections without TLS too, while you turn TLS on in a running cluster" };
+    private static readonly Option<string[]> AllowHost = new("--allow-host")
+    {
+        Description = "Accept HTTP requests to this host name; * for any name. Addresses are always accepted",
+        HelpName = "name",
+    };
+    private static readonly Option<bool> RequireCert = new("--require-cert")
+    {
+        Description = "Accept only clients with a certificate of --ca",
+    };
+    private static readonly Option<bool> AllowPlain = new("--allow-plain")
+    {
+        Description = "Accept connections without TLS too, while you turn TLS on in a running cluster",
+    };
     private static readonly Option<string?> Page = Globals.Choice(
         "--ui",
         null,
         "What the console may do: on (default, all that its user may), readonly or off",
         "on",
         "readonly",
-        "off");
+        "off"
+    );
 
     private static readonly Option<string?> Delay = new("--stop-delay")
     {
-        Description = "When the node is stopped, go on serving for this time, while load balancers take it out "
-            + "(default 0s)",
+        Description =
+            "When the node is stopped, go on serving for this time, while load balancers take it out " + "(default 0s)",
         HelpName = "time",
     };
 
-    private static readonly Option<string?> Otlp = new("--otlp") { Description = "Send metrics and traces to this collector (or OTEL_EXPORTER_OTLP_ENDPOINT)", HelpName = "url" };
+    private static readonly Option<string?> Otlp = new("--otlp")
+    {
+        Description = "Send metrics and traces to this collector (or OTEL_EXPORTER_OTLP_ENDPOINT)",
+        HelpName = "url",
+    };
     private static readonly Option<string?> Archive = new("--archive")
     {
         Description = "Archive all writes in this folder or bucket, such as s3://BUCKET/PREFIX?region=REGION",
@@ -76,26 +148,69 @@ internal static class StartVerb
 
     private static readonly Option<string?> ArchiveKey = new("--archive-key")
     {
-        Description = "Encrypt the archive with the key in this file: 64 hexadecimal digits", HelpName = "file",
+        Description = "Encrypt the archive with the key in this file: 64 hexadecimal digits",
+        HelpName = "file",
     };
 
     private static readonly Option<string?> ArchiveDays = new("--archive-days")
     {
-        Description = "For how many days any moment can be restored from the archive (default 30)", HelpName = "days",
+        Description = "For how many days any moment can be restored from the archive (default 30)",
+        HelpName = "days",
     };
 
     private static readonly Option<bool> Tied = new("--tied") { Hidden = true };
 
     /// <summary>The options that apply to every node, whatever it runs.</summary>
     internal static IReadOnlyList<Option> OptionsOfNodes =>
-        [Data, Name, Advertise, AllowAnybody, AllowHost, RequireCert, AllowPlain, Election, Page, Delay, Level, Otlp, Tied];
+        [
+            Data,
+            Name,
+            Advertise,
+            AllowAnybody,
+            AllowHost,
+            RequireCert,
+            AllowPlain,
+            Election,
+            Page,
+            Delay,
+            Level,
+            Otlp,
+            Tied,
+        ];
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         var verb = new GraftVerb(VerbNames.Start, "Start cluster node", VerbGroup.Membership)
         {
             Arguments = { Address },
-            Options = { Data, Name, Advertise, AllowAnybody, AllowHost, RequireCert, AllowPlain, Bootstrap, NoBootstrap, ForceNew, Learner, Machine, Protocol, Sqlite, Keys, Zone, Election, Page, Delay, Archive, ArchiveKey, ArchiveDays, Level, Otlp, Tied },
+            Options =
+            {
+                Data,
+                Name,
+                Advertise,
+                AllowAnybody,
+                AllowHost,
+                RequireCert,
+                AllowPlain,
+                Bootstrap,
+                NoBootstrap,
+                ForceNew,
+                Learner,
+                Machine,
+                Protocol,
+                Sqlite,
+                Keys,
+                Zone,
+                Election,
+                Page,
+                Delay,
+                Archive,
+                ArchiveKey,
+                ArchiveDays,
+                Level,
+                Otlp,
+                Tied,
+            },
             Examples =
             [
                 "graft start 127.0.0.1:8080 -c 127.0.0.1:8080     create a cluster",
@@ -129,8 +244,17 @@ internal static class StartVerb
     internal static NodeStart Read(Invocation run, NodeAddress listen)
     {
         ParseResult typed = run.Typed;
-        NodeAddress? advertised = run.Text(Advertise, SettingCatalog.Advertise) is { } said ? SeedList.ReadOne(said, run.SourceOf(Advertise, SettingCatalog.Advertise)) : null;
-        (bool found, var join) = NodeStart.Decide(listen, advertised, run.Seeds.Addresses, typed.GetValue(NoBootstrap) ? false : typed.GetValue(Bootstrap) ? true : null);
+        NodeAddress? advertised = run.Text(Advertise, SettingCatalog.Advertise) is { } said
+            ? SeedList.ReadOne(said, run.SourceOf(Advertise, SettingCatalog.Advertise))
+            : null;
+        (bool found, var join) = NodeStart.Decide(
+            listen,
+            advertised,
+            run.Seeds.Addresses,
+            typed.GetValue(NoBootstrap) ? false
+                : typed.GetValue(Bootstrap) ? true
+                : null
+        );
         ProgramMachine? program = ReadProgram(run);
         string data = run.Text(Data, SettingCatalog.Data) ?? NodeStart.DefaultData(listen);
         ServerOptions server = NodeStart.NewServer(data, listen);
@@ -169,7 +293,9 @@ internal static class StartVerb
 
         // The default seed is a loopback address. A node on a non-loopback address would wait for it forever, and no
         // cluster could be created.
-        foreach (NodeAddress seed in typed.GetValue(NoBootstrap) && run.Seeds.IsDefault && !listen.IsLoopback ? [] : join)
+        foreach (
+            NodeAddress seed in typed.GetValue(NoBootstrap) && run.Seeds.IsDefault && !listen.IsLoopback ? [] : join
+        )
         {
             server.Join.Add(seed);
         }
@@ -181,16 +307,18 @@ internal static class StartVerb
 
         return new NodeStart(server, program)
         {
-            Level = ReadLevel(
-                run.Text(Level, SettingCatalog.LogLevel), run.SourceOf(Level, SettingCatalog.LogLevel)),
+            Level = ReadLevel(run.Text(Level, SettingCatalog.LogLevel), run.SourceOf(Level, SettingCatalog.LogLevel)),
             IsTied = typed.GetValue(Tied),
         };
     }
 
-    private static string[] ReadHosts(Invocation run) => run.Typed.GetValue(AllowHost) is { Length: > 0 } hosts
-        ? hosts
-        : (run.Terminal.Variable(SettingCatalog.AllowHost.Variable) ?? "")
-            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    private static string[] ReadHosts(Invocation run) =>
+        run.Typed.GetValue(AllowHost) is { Length: > 0 } hosts
+            ? hosts
+            : (run.Terminal.Variable(SettingCatalog.AllowHost.Variable) ?? "").Split(
+                ',',
+                StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
+            );
 
     private static TimeSpan ReadDelay(Invocation run)
     {
@@ -199,7 +327,8 @@ internal static class StartVerb
             ? delay
             : throw Failure.Usage(
                 $"{run.SourceOf(Delay, SettingCatalog.StopDelay)}: expected a time up to {Durations.Format(DelayMax)}, "
-                + $"found '{text}'");
+                    + $"found '{text}'"
+            );
     }
 
     private static string? ReadArchive(Invocation run)
@@ -214,11 +343,13 @@ internal static class StartVerb
     private static TimeSpan ReadDays(Invocation run)
     {
         string text = run.Text(ArchiveDays, SettingCatalog.ArchiveDays) ?? "30";
-        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int days)
+        return
+            int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int days)
             && days is > 0 and < 36_500
             ? TimeSpan.FromDays(days)
             : throw Failure.Usage(
-                $"{run.SourceOf(ArchiveDays, SettingCatalog.ArchiveDays)}: expected a number of days, found '{text}'");
+                $"{run.SourceOf(ArchiveDays, SettingCatalog.ArchiveDays)}: expected a number of days, found '{text}'"
+            );
     }
 
     internal static TimeSpan? ReadElection(Invocation run)
@@ -230,34 +361,46 @@ internal static class StartVerb
 
         string source = run.SourceOf(Election, SettingCatalog.ElectionTimeout);
         TimeSpan election = Invocation.ReadDuration(text, source);
-        return election >= ElectionMin && election <= ElectionMax ? election : throw Failure.Usage(
-            $"{source}: expected a time from {Durations.Format(ElectionMin)} to {Durations.Format(ElectionMax)}, "
-            + $"found {Durations.Format(election)}");
+        return election >= ElectionMin && election <= ElectionMax
+            ? election
+            : throw Failure.Usage(
+                $"{source}: expected a time from {Durations.Format(ElectionMin)} to {Durations.Format(ElectionMax)}, "
+                    + $"found {Durations.Format(election)}"
+            );
     }
 
     /// <summary>Returns whether to enforce foreign keys, or null if it isn't specified.</summary>
-    internal static bool? ReadKeys(Invocation run) => run.Text(Keys, SettingCatalog.ForeignKeys) switch
-    {
-        null => null,
-        "on" or "true" => true,
-        "off" or "false" => false,
-        var other => throw Failure.Usage($"{run.SourceOf(Keys, SettingCatalog.ForeignKeys)}: expected on or off, found '{other}'"),
-    };
+    internal static bool? ReadKeys(Invocation run) =>
+        run.Text(Keys, SettingCatalog.ForeignKeys) switch
+        {
+            null => null,
+            "on" or "true" => true,
+            "off" or "false" => false,
+            var other => throw Failure.Usage(
+                $"{run.SourceOf(Keys, SettingCatalog.ForeignKeys)}: expected on or off, found '{other}'"
+            ),
+        };
 
-    private static ConsoleMode ReadPage(Invocation run) => run.Text(Page, SettingCatalog.Page) switch
-    {
-        null or "on" or "true" => ConsoleMode.On,
-        "readonly" => ConsoleMode.ReadOnly,
-        "off" or "false" => ConsoleMode.Off,
-        var other => throw Failure.Usage(
-            $"{run.SourceOf(Page, SettingCatalog.Page)}: expected on, readonly or off, found '{other}'"),
-    };
+    private static ConsoleMode ReadPage(Invocation run) =>
+        run.Text(Page, SettingCatalog.Page) switch
+        {
+            null or "on" or "true" => ConsoleMode.On,
+            "readonly" => ConsoleMode.ReadOnly,
+            "off" or "false" => ConsoleMode.Off,
+            var other => throw Failure.Usage(
+                $"{run.SourceOf(Page, SettingCatalog.Page)}: expected on, readonly or off, found '{other}'"
+            ),
+        };
 
     private static ProgramMachine? ReadProgram(Invocation run)
     {
         string protocol = run.Text(Protocol, SettingCatalog.MachineProtocol) ?? "once";
-        return protocol is not ("once" or "lines") ? throw Failure.Usage($"{run.SourceOf(Protocol, SettingCatalog.MachineProtocol)}: expected once or lines, found '{protocol}'")
-            : run.Text(Machine, SettingCatalog.Machine) is { } path ? ProgramMachine.Find(path, protocol == "lines", run.SourceOf(Machine, SettingCatalog.Machine))
+        return protocol is not ("once" or "lines")
+                ? throw Failure.Usage(
+                    $"{run.SourceOf(Protocol, SettingCatalog.MachineProtocol)}: expected once or lines, found '{protocol}'"
+                )
+            : run.Text(Machine, SettingCatalog.Machine) is { } path
+                ? ProgramMachine.Find(path, protocol == "lines", run.SourceOf(Machine, SettingCatalog.Machine))
             : null;
     }
 
@@ -274,45 +417,63 @@ internal static class StartVerb
         {
             throw Failure.Usage(
                 $"{run.SourceOf(Name, SettingCatalog.Name)}: expected 1 to {NodeAddress.NameMax} letters, digits, "
-                + "dots, hyphens or underscores, "
-                + $"found '{name}'");
+                    + "dots, hyphens or underscores, "
+                    + $"found '{name}'"
+            );
         }
 
         if (start.SecretFile is { Length: > 0 } secret && !File.Exists(secret))
         {
-            throw new FailureException(new Failure(FailureCode.Usage, $"there is no file '{secret}' for the secret")
-            {
-                Facts =
-                [
-                    "each node needs the secret of its cluster in a file",
-                    "copy the file of another node, or make one for a new cluster",
-                ],
-                Hints = [$"openssl rand -hex 32 > {ShellWord.Of(secret)}"],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Usage, $"there is no file '{secret}' for the secret")
+                {
+                    Facts =
+                    [
+                        "each node needs the secret of its cluster in a file",
+                        "copy the file of another node, or make one for a new cluster",
+                    ],
+                    Hints = [$"openssl rand -hex 32 > {ShellWord.Of(secret)}"],
+                }
+            );
         }
 
         if (!start.Listen.IsLoopback && start.SecretFile is null && !start.AllowAnonymousBeyondLoopback)
         {
-            throw new FailureException(new Failure(FailureCode.Usage, $"{start.Listen} is reached from other machines, and nobody would have to log in")
-            {
-                Facts = ["--secret-file FILE has everybody log in", "--allow-anonymous lets whoever reaches the port do anything"],
-                Hints = ["openssl rand -hex 32 > secret", $"graft {verb} {start.Listen} --secret-file secret"],
-            });
+            throw new FailureException(
+                new Failure(
+                    FailureCode.Usage,
+                    $"{start.Listen} is reached from other machines, and nobody would have to log in"
+                )
+                {
+                    Facts =
+                    [
+                        "--secret-file FILE has everybody log in",
+                        "--allow-anonymous lets whoever reaches the port do anything",
+                    ],
+                    Hints = ["openssl rand -hex 32 > secret", $"graft {verb} {start.Listen} --secret-file secret"],
+                }
+            );
         }
 
         if (start.Found && start.JoinAs == MemberKind.Learner)
         {
             throw Failure.Usage(
                 "--learner: a node that founds a cluster is its first voter. A learner joins one",
-                $"graft start {start.Listen} -c PEER --learner");
+                $"graft start {start.Listen} -c PEER --learner"
+            );
         }
 
         if (start.Listen.IsAny && start.Advertised is null)
         {
-            throw new FailureException(new Failure(FailureCode.Usage, $"{start.Listen} is every address of this machine, and others have to be told one of them")
-            {
-                Hints = [$"graft {verb} {start.Listen} --advertise HOST:{start.Listen.Port}"],
-            });
+            throw new FailureException(
+                new Failure(
+                    FailureCode.Usage,
+                    $"{start.Listen} is every address of this machine, and others have to be told one of them"
+                )
+                {
+                    Hints = [$"graft {verb} {start.Listen} --advertise HOST:{start.Listen.Port}"],
+                }
+            );
         }
 
         if (DataDirectory.IsNew(start.DataDirectory!))
@@ -329,19 +490,21 @@ internal static class StartVerb
             : ("--force-new", "founds a new cluster although another one has this address");
         if (run.Typed.GetValue(NoBootstrap) && (run.Typed.GetValue(Bootstrap) || run.Typed.GetValue(ForceNew)))
         {
-            throw new FailureException(new Failure(FailureCode.Usage, $"{flag} and --no-bootstrap exclude each other")
-            {
-                Facts =
-                [
-                    $"{flag} {meaning}",
-                    "with --no-bootstrap the node joins a cluster, or waits until there is one",
-                ],
-                Hints =
-                [
-                    $"graft start {start.Listen} --bootstrap{(flag == "--bootstrap" ? "" : $" {flag}")}",
-                    $"graft start {start.Listen} -c PEER --no-bootstrap",
-                ],
-            });
+            throw new FailureException(
+                new Failure(FailureCode.Usage, $"{flag} and --no-bootstrap exclude each other")
+                {
+                    Facts =
+                    [
+                        $"{flag} {meaning}",
+                        "with --no-bootstrap the node joins a cluster, or waits until there is one",
+                    ],
+                    Hints =
+                    [
+                        $"graft start {start.Listen} --bootstrap{(flag == "--bootstrap" ? "" : $" {flag}")}",
+                        $"graft start {start.Listen} -c PEER --no-bootstrap",
+                    ],
+                }
+            );
         }
     }
 
@@ -349,20 +512,28 @@ internal static class StartVerb
     {
         bool isRequired = run.IsOn(RequireCert, SettingCatalog.RequireCertificate);
         bool allowsPlain = run.IsOn(AllowPlain, SettingCatalog.AllowPlain);
-        return run.Tls is { CertificatePath: null } ? throw Failure.Usage(
-                "a node that listens with TLS needs a certificate: --cert, and --key",
-                "graft start --cert node.pem --key node.key --ca ca.pem")
-            : isRequired && run.Tls?.AuthorityPath is null ? throw Failure.Usage(
-                "--require-cert needs --ca: the authority whose certificates are taken",
-                "graft start --cert node.pem --ca ca.pem --require-cert")
-            : isRequired && allowsPlain ? throw Failure.Usage(
-                "--require-cert and --allow-plain exclude each other: a connection without TLS shows no certificate",
-                "graft start --cert node.pem --ca ca.pem --require-cert",
-                "graft start --cert node.pem --ca ca.pem --allow-plain")
+        return run.Tls is { CertificatePath: null }
+                ? throw Failure.Usage(
+                    "a node that listens with TLS needs a certificate: --cert, and --key",
+                    "graft start --cert node.pem --key node.key --ca ca.pem"
+                )
+            : isRequired && run.Tls?.AuthorityPath is null
+                ? throw Failure.Usage(
+                    "--require-cert needs --ca: the authority whose certificates are taken",
+                    "graft start --cert node.pem --ca ca.pem --require-cert"
+                )
+            : isRequired && allowsPlain
+                ? throw Failure.Usage(
+                    "--require-cert and --allow-plain exclude each other: a connection without TLS shows no certificate",
+                    "graft start --cert node.pem --ca ca.pem --require-cert",
+                    "graft start --cert node.pem --ca ca.pem --allow-plain"
+                )
             : run.Tls is { } tls ? tls with { RequiresClientCertificate = isRequired, AllowsPlain = allowsPlain }
-            : allowsPlain ? throw Failure.Usage(
-                "--allow-plain needs --cert: without a certificate there is no TLS, and all connections are plain",
-                "graft start --cert node.pem --ca ca.pem --allow-plain")
+            : allowsPlain
+                ? throw Failure.Usage(
+                    "--allow-plain needs --cert: without a certificate there is no TLS, and all connections are plain",
+                    "graft start --cert node.pem --ca ca.pem --allow-plain"
+                )
             : null;
     }
 
@@ -370,20 +541,28 @@ internal static class StartVerb
     private static NodeAddress ReadListen(Invocation run)
     {
         string? typed = run.Typed.GetValue(Address);
-        string text = typed ?? (run.Terminal.Variable(SettingCatalog.Listen.Variable) is { Length: > 0 } variable ? variable : SeedList.Default);
+        string text = typed
+            ?? (
+                run.Terminal.Variable(SettingCatalog.Listen.Variable) is { Length: > 0 } variable
+                    ? variable
+                    : SeedList.Default
+            );
         return NodeAddress.TryParse(text, out NodeAddress address, out string error)
             ? address
-            : throw Failure.Usage($"{(typed is null ? run.Terminal.SourceOf(SettingCatalog.Listen.Variable) : "start")}: {error.TrimEnd('.')}");
+            : throw Failure.Usage(
+                $"{(typed is null ? run.Terminal.SourceOf(SettingCatalog.Listen.Variable) : "start")}: {error.TrimEnd('.')}"
+            );
     }
 
-    private static LogLevel ReadLevel(string? name, string source) => Array.IndexOf(Levels, name ?? "info") switch
-    {
-        0 => LogLevel.Trace,
-        1 => LogLevel.Debug,
-        2 => LogLevel.Information,
-        3 => LogLevel.Warning,
-        4 => LogLevel.Error,
-        5 => LogLevel.None,
-        _ => throw Failure.Usage($"{source}: expected {string.Join(", ", Levels)}, found '{name}'"),
-    };
+    private static LogLevel ReadLevel(string? name, string source) =>
+        Array.IndexOf(Levels, name ?? "info") switch
+        {
+            0 => LogLevel.Trace,
+            1 => LogLevel.Debug,
+            2 => LogLevel.Information,
+            3 => LogLevel.Warning,
+            4 => LogLevel.Error,
+            5 => LogLevel.None,
+            _ => throw Failure.Usage($"{source}: expected {string.Join(", ", Levels)}, found '{name}'"),
+        };
 }

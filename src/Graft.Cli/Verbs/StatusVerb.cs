@@ -15,9 +15,19 @@ internal static class StatusVerb
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var check = new Option<bool>("--check") { Description = "Print one line. The exit code is 8 if a voter is down or a member doesn't apply writes" };
-        var watch = new Option<bool>("--watch", "-w") { Description = "Repeat until Ctrl+C. In a pipe it prints one line each time" };
-        var interval = new Option<string?>("--interval") { Description = "How often --watch looks (default 1s)", HelpName = "time" };
+        var check = new Option<bool>("--check")
+        {
+            Description = "Print one line. The exit code is 8 if a voter is down or a member doesn't apply writes",
+        };
+        var watch = new Option<bool>("--watch", "-w")
+        {
+            Description = "Repeat until Ctrl+C. In a pipe it prints one line each time",
+        };
+        var interval = new Option<string?>("--interval")
+        {
+            Description = "How often --watch looks (default 1s)",
+            HelpName = "time",
+        };
         var verb = new GraftVerb("status", "Show cluster health", VerbGroup.Administration)
         {
             Options = { check, watch, interval },
@@ -27,24 +37,45 @@ internal static class StatusVerb
         {
             if (run.Typed.GetValue(watch))
             {
-                TimeSpan pause = run.Typed.GetValue(interval) is { } typed ? Invocation.ReadDuration(typed, "--interval") : TimeSpan.FromSeconds(1);
+                TimeSpan pause = run.Typed.GetValue(interval) is { } typed
+                    ? Invocation.ReadDuration(typed, "--interval")
+                    : TimeSpan.FromSeconds(1);
                 return await WatchAsync(run, new Connection(run), pause, cancellation);
             }
 
-            (ClusterId cluster, MembersView? view, LeaderlessView? seen) = await PollAsync(run, new Connection(run), cancellation);
-            MemberHealth vitals = view is null ? MemberHealth.None : await MemberHealth.QueryAsync(run, view, cancellation);
+            (ClusterId cluster, MembersView? view, LeaderlessView? seen) = await PollAsync(
+                run,
+                new Connection(run),
+                cancellation
+            );
+            MemberHealth vitals = view is null
+                ? MemberHealth.None
+                : await MemberHealth.QueryAsync(run, view, cancellation);
             ClusterHealth health = view is not null ? ClusterHealth.Of(view, vitals) : ClusterHealth.Of(seen!);
             bool isCheck = run.Typed.GetValue(check);
-            await run.Terminal.ShowAsync(isCheck && !run.IsJson ? $"{StatusText.Check(health)}\n" : Render(run, cluster, view, vitals, seen));
-            return health.IsHealthy ? 0 : isCheck ? (int)FailureCode.Findings : view is null ? (int)FailureCode.NoQuorum : 0;
+            await run.Terminal.ShowAsync(
+                isCheck && !run.IsJson ? $"{StatusText.Check(health)}\n" : Render(run, cluster, view, vitals, seen)
+            );
+            return health.IsHealthy ? 0
+                : isCheck ? (int)FailureCode.Findings
+                : view is null ? (int)FailureCode.NoQuorum
+                : 0;
         });
     }
 
-    private static string Render(Invocation run, ClusterId cluster, MembersView? view, MemberHealth vitals, LeaderlessView? seen)
+    private static string Render(
+        Invocation run,
+        ClusterId cluster,
+        MembersView? view,
+        MemberHealth vitals,
+        LeaderlessView? seen
+    )
     {
         if (view is null)
         {
-            return run.IsJson ? StatusText.Json(cluster, seen!) : StatusText.ForPeople(cluster, seen!, run.Shape, run.Seeds.CommandSuffix);
+            return run.IsJson
+                ? StatusText.Json(cluster, seen!)
+                : StatusText.ForPeople(cluster, seen!, run.Shape, run.Seeds.CommandSuffix);
         }
 
         return run.IsJson ? StatusText.Json(cluster, view, vitals)
@@ -55,13 +86,17 @@ internal static class StatusVerb
     // Prefers the leader's view. Without a majority there is no leader to wait for, and the members' own views must be
     // shown within a second. With an explicit timeout, waits for a leader instead.
     private static async Task<(ClusterId Cluster, MembersView? View, LeaderlessView? Seen)> PollAsync(
-        Invocation run, Connection connection, CancellationToken cancellation)
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellation
+    )
     {
         Task<MembersQuery?> led = MembersQuery.QueryAsync(run, cancellation);
         bool isSlow = await Task.WhenAny(led, Task.Delay(LeaderTimeout, cancellation)) != led;
-        LeaderlessQuery? alone = (isSlow || await led is null) && run.OutageTimeout < run.Timeout
-            ? await LeaderlessQuery.QueryAsync(run, cancellation)
-            : null;
+        LeaderlessQuery? alone =
+            (isSlow || await led is null) && run.OutageTimeout < run.Timeout
+                ? await LeaderlessQuery.QueryAsync(run, cancellation)
+                : null;
         if (await led is { } found)
         {
             return (found.Cluster, found.View, null);
@@ -74,7 +109,11 @@ internal static class StatusVerb
 
         try
         {
-            MembersView view = await connection.CallAsync(CallKind.Read, (client, cancel) => client.Roster.ListAsync(default, cancel), cancellation);
+            MembersView view = await connection.CallAsync(
+                CallKind.Read,
+                (client, cancel) => client.Roster.ListAsync(default, cancel),
+                cancellation
+            );
             return (connection.Client.Cluster, view, null);
         }
         catch (FailureException leaderless) when (leaderless is { Failure.Code: FailureCode.NoQuorum, Seen: not null })
@@ -83,7 +122,12 @@ internal static class StatusVerb
         }
     }
 
-    private static async Task<int> WatchAsync(Invocation run, Connection connection, TimeSpan pause, CancellationToken cancellation)
+    private static async Task<int> WatchAsync(
+        Invocation run,
+        Connection connection,
+        TimeSpan pause,
+        CancellationToken cancellation
+    )
     {
         bool isScreen = run.Terminal.IsOutputTerminal && !run.IsJson;
         var trail = new StatusHistory();
@@ -92,17 +136,27 @@ internal static class StatusVerb
             string shown;
             try
             {
-                (ClusterId cluster, MembersView? view, LeaderlessView? seen) = await PollAsync(run, connection, cancellation);
+                (ClusterId cluster, MembersView? view, LeaderlessView? seen) = await PollAsync(
+                    run,
+                    connection,
+                    cancellation
+                );
                 trail.Record(run.Terminal.Time.GetUtcNow(), view);
-                MemberHealth vitals = view is null ? MemberHealth.None : await MemberHealth.QueryAsync(run, view, cancellation);
-                shown = isScreen || run.IsJson ? $"{Render(run, cluster, view, vitals, seen)}{(isScreen ? trail : "")}"
+                MemberHealth vitals = view is null
+                    ? MemberHealth.None
+                    : await MemberHealth.QueryAsync(run, view, cancellation);
+                shown =
+                    isScreen || run.IsJson ? $"{Render(run, cluster, view, vitals, seen)}{(isScreen ? trail : "")}"
                     : view is not null ? $"{StatusText.Line(run.Terminal.Time.GetUtcNow(), view, vitals)}\n"
                     : $"{StatusText.Line(run.Terminal.Time.GetUtcNow(), seen!)}\n";
             }
-            catch (FailureException failed) when (failed.Failure.Code is FailureCode.Unreachable or FailureCode.NoQuorum)
+            catch (FailureException failed)
+                when (failed.Failure.Code is FailureCode.Unreachable or FailureCode.NoQuorum)
             {
                 trail.Record(run.Terminal.Time.GetUtcNow(), null);
-                shown = run.IsJson ? FailureText.ForScripts(failed.Failure) : FailureText.ForPeople(failed.Failure, run.Terminal.Name) + (isScreen ? trail.ToString() : "");
+                shown = run.IsJson
+                    ? FailureText.ForScripts(failed.Failure)
+                    : FailureText.ForPeople(failed.Failure, run.Terminal.Name) + (isScreen ? trail.ToString() : "");
             }
             catch (FailureException failed) when (failed.Failure.Code == FailureCode.Interrupted)
             {

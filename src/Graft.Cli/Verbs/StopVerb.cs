@@ -10,7 +10,13 @@ internal static class StopVerb
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         Argument<string?> target = MemberArgument.Of(
-            verbs, new Argument<string?>("member") { Description = "The node: its name, host:port or id (default: the node of -c)", Arity = ArgumentArity.ZeroOrOne });
+            verbs,
+            new Argument<string?>("member")
+            {
+                Description = "The node: its name, host:port or id (default: the node of -c)",
+                Arity = ArgumentArity.ZeroOrOne,
+            }
+        );
         var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan, and change nothing" };
         var verb = new GraftVerb("stop", "Stop cluster node", VerbGroup.Membership)
         {
@@ -26,34 +32,57 @@ internal static class StopVerb
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
-            MembersView view = await connection.CallAsync(CallKind.Read, (client, cancel) => client.Roster.ListAsync(default, cancel), cancellation);
+            MembersView view = await connection.CallAsync(
+                CallKind.Read,
+                (client, cancel) => client.Roster.ListAsync(default, cancel),
+                cancellation
+            );
             MemberView member = NodeNames.FindMember(view, run.Typed.GetValue(target) ?? run.Seeds.First.ToString());
             if (view.Membership.Quorum.Incoming.Voters == 1 && member.Member.IsVoter)
             {
-                throw new FailureException(new Failure(FailureCode.Refused, "the last voter can't leave its cluster")
-                {
-                    Facts = [$"{NodeNames.Name(member)} has the only copy of the data", "to restart it, end its process with Ctrl+C or SIGTERM"],
-                    Outcome = Outcome.NotApplied,
-                });
+                throw new FailureException(
+                    new Failure(FailureCode.Refused, "the last voter can't leave its cluster")
+                    {
+                        Facts =
+                        [
+                            $"{NodeNames.Name(member)} has the only copy of the data",
+                            "to restart it, end its process with Ctrl+C or SIGTERM",
+                        ],
+                        Outcome = Outcome.NotApplied,
+                    }
+                );
             }
 
-            var request = new MembersRequest(MembershipChange.None.Remove(member.Node), view.Index) { StopRemoved = true };
+            var request = new MembersRequest(MembershipChange.None.Remove(member.Node), view.Index)
+            {
+                StopRemoved = true,
+            };
             if (run.Typed.GetValue(dryRun))
             {
-                return await MemberChange.RunAsync(run, connection, $"stop {NodeNames.Name(member)}, and remove it", request, isDryRun: true, isYes: false, cancellation);
+                return await MemberChange.RunAsync(
+                    run,
+                    connection,
+                    $"stop {NodeNames.Name(member)}, and remove it",
+                    request,
+                    isDryRun: true,
+                    isYes: false,
+                    cancellation
+                );
             }
 
-            MembersChanged changed = await connection.CallAsync(CallKind.Members, (client, cancel) => client.Roster.ChangeAsync(request, default, cancel), cancellation);
+            MembersChanged changed = await connection.CallAsync(
+                CallKind.Members,
+                (client, cancel) => client.Roster.ChangeAsync(request, default, cancel),
+                cancellation
+            );
             bool isTold = changed.Told.Contains(member.Node);
-            await run.Terminal.Out.WriteAsync(run.IsJson
-                ? JsonText.OfKind("MembersChanged", json =>
-                {
-                    json.WriteString("removed", member.Node.ToString());
-                    json.WriteString("address", member.Address);
-                    json.WriteBoolean("told", isTold);
-                    json.WriteNumber("index", changed.Index.Value);
-                })
-                : $"removed from cluster {NodeNames.Name(member)}\n");
+            await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("MembersChanged", json =>
+                    {
+                        json.WriteString("removed", member.Node.ToString());
+                        json.WriteString("address", member.Address);
+                        json.WriteBoolean("told", isTold);
+                        json.WriteNumber("index", changed.Index.Value);
+                    }) : $"removed from cluster {NodeNames.Name(member)}\n");
             if (!isTold)
             {
                 run.Inform("it didn't answer: if its process still runs, end it yourself");

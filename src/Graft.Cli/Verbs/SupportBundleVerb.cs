@@ -10,10 +10,25 @@ internal static class SupportBundleVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var target = new Argument<string?>("file") { Description = "The archive (default: graft-support-TIME.zip)", Arity = ArgumentArity.ZeroOrOne };
-        var data = new Option<string[]>("--data") { Description = "Include a list of the files in a node's data directory; may be repeated", HelpName = "dir" };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Print what the archive would have, and write nothing" };
-        var verb = new GraftVerb("support-bundle", "Collect status, metrics and settings for a bug report", VerbGroup.Safety)
+        var target = new Argument<string?>("file")
+        {
+            Description = "The archive (default: graft-support-TIME.zip)",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var data = new Option<string[]>("--data")
+        {
+            Description = "Include a list of the files in a node's data directory; may be repeated",
+            HelpName = "dir",
+        };
+        var dryRun = new Option<bool>("--dry-run")
+        {
+            Description = "Print what the archive would have, and write nothing",
+        };
+        var verb = new GraftVerb(
+            "support-bundle",
+            "Collect status, metrics and settings for a bug report",
+            VerbGroup.Safety
+        )
         {
             Arguments = { target },
             Options = { data, dryRun },
@@ -26,17 +41,32 @@ internal static class SupportBundleVerb
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
-            string path = run.Typed.GetValue(target) ?? string.Create(CultureInfo.InvariantCulture, $"graft-support-{run.Terminal.Time.GetUtcNow().UtcDateTime:yyyyMMdd-HHmmss}.zip");
+            string path = run.Typed.GetValue(target)
+                ?? string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"graft-support-{run.Terminal.Time.GetUtcNow().UtcDateTime:yyyyMMdd-HHmmss}.zip"
+                );
             bool isDryRun = run.Typed.GetValue(dryRun);
             if (!isDryRun && (File.Exists(path) || Directory.Exists(path)))
             {
-                throw new FailureException(new Failure(FailureCode.Refused, $"the file '{path}' exists already") { Facts = ["name another; nothing was written"] });
+                throw new FailureException(
+                    new Failure(FailureCode.Refused, $"the file '{path}' exists already")
+                    {
+                        Facts = ["name another; nothing was written"],
+                    }
+                );
             }
 
             Settings ofNodes = verbs.SettingsOfNodes(run);
             var bundle = new SupportBundle(Redactor.Of(run.Settings, ofNodes));
-            bundle.Add("client.txt", $"graft {GraftVersion.Text}\n{RuntimeInformation.FrameworkDescription}\n{RuntimeInformation.OSDescription}, {RuntimeInformation.RuntimeIdentifier}\n{Words.Count(Environment.ProcessorCount, "processor")}\n{run.Terminal.Time.GetUtcNow():O}\n");
-            bundle.Add("settings.txt", $"{SettingsText(run.Settings, SettingUse.Commands)}\n{SettingsText(ofNodes, SettingUse.Nodes)}");
+            bundle.Add(
+                "client.txt",
+                $"graft {GraftVersion.Text}\n{RuntimeInformation.FrameworkDescription}\n{RuntimeInformation.OSDescription}, {RuntimeInformation.RuntimeIdentifier}\n{Words.Count(Environment.ProcessorCount, "processor")}\n{run.Terminal.Time.GetUtcNow():O}\n"
+            );
+            bundle.Add(
+                "settings.txt",
+                $"{SettingsText(run.Settings, SettingUse.Commands)}\n{SettingsText(ofNodes, SettingUse.Nodes)}"
+            );
             foreach (string directory in run.Typed.GetValue(data) ?? [])
             {
                 bundle.AddDirectory(directory);
@@ -61,7 +91,9 @@ internal static class SupportBundleVerb
                 await WriteAsync(bundle, path);
             }
 
-            await run.Terminal.Out.WriteAsync(run.IsJson ? Json(bundle, path, isDryRun) : Describe(bundle, path, isDryRun));
+            await run.Terminal.Out.WriteAsync(
+                run.IsJson ? Json(bundle, path, isDryRun) : Describe(bundle, path, isDryRun)
+            );
             return 0;
         });
     }
@@ -74,37 +106,55 @@ internal static class SupportBundleVerb
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw new FailureException(new Failure(FailureCode.Error, $"'{path}' can't be written") { Facts = [failed.Message.TrimEnd('.')] });
+            throw new FailureException(
+                new Failure(FailureCode.Error, $"'{path}' can't be written") { Facts = [failed.Message.TrimEnd('.')] }
+            );
         }
     }
 
-    private static string SettingsText(Settings settings, SettingUse use) => TextTable.Of(
-        ["setting", "value", "source"],
-        SettingCatalog.All.Where(setting => setting.Use.HasFlag(use)).Select(setting => (IReadOnlyList<string>)
-        [
-            setting.Key,
-            settings.Find(setting) is not { } found ? "-" : setting.IsSecret ? "***" : found.Value,
-            settings.Find(setting)?.Source ?? "default",
-        ]));
+    private static string SettingsText(Settings settings, SettingUse use) =>
+        TextTable.Of(
+            ["setting", "value", "source"],
+            SettingCatalog
+                .All.Where(setting => setting.Use.HasFlag(use))
+                .Select(setting =>
+                    (IReadOnlyList<string>)
+                        [
+                            setting.Key,
+                            settings.Find(setting) is not { } found ? "-"
+                            : setting.IsSecret ? "***"
+                            : found.Value,
+                            settings.Find(setting)?.Source ?? "default",
+                        ]
+                )
+        );
 
     private static string Describe(SupportBundle bundle, string path, bool isDryRun) =>
-        TextTable.Of([">size", "file"], bundle.Files.Select(static file => (IReadOnlyList<string>)[Words.Bytes(file.Text.Length), file.Name]))
+        TextTable.Of(
+            [">size", "file"],
+            bundle.Files.Select(static file => (IReadOnlyList<string>)[Words.Bytes(file.Text.Length), file.Name])
+        )
         + string.Concat(bundle.Missing.Select(static line => $"missing: {line}\n"))
-        + (isDryRun ? "nothing was written\n" : $"wrote {path}: no data, no SQL, no secrets; look into it before you send it\n");
+        + (
+            isDryRun
+                ? "nothing was written\n"
+                : $"wrote {path}: no data, no SQL, no secrets; look into it before you send it\n"
+        );
 
-    private static string Json(SupportBundle bundle, string path, bool isDryRun) => JsonText.OfKind("SupportBundle", json =>
-    {
-        json.WriteString("path", path);
-        json.WriteBoolean("dryRun", isDryRun);
-        json.WriteStartArray("files");
-        foreach ((string name, string _) in bundle.Files)
+    private static string Json(SupportBundle bundle, string path, bool isDryRun) =>
+        JsonText.OfKind("SupportBundle", json =>
         {
-            json.WriteStringValue(name);
-        }
+            json.WriteString("path", path);
+            json.WriteBoolean("dryRun", isDryRun);
+            json.WriteStartArray("files");
+            foreach ((string name, string _) in bundle.Files)
+            {
+                json.WriteStringValue(name);
+            }
 
-        json.WriteEndArray();
-        json.WriteStartArray("missing");
-        bundle.Missing.ForEach(json.WriteStringValue);
-        json.WriteEndArray();
-    });
+            json.WriteEndArray();
+            json.WriteStartArray("missing");
+            bundle.Missing.ForEach(json.WriteStringValue);
+            json.WriteEndArray();
+        });
 }

@@ -29,8 +29,16 @@ internal static class TokenVerb
     private static GraftVerb Create(VerbBuilder verbs)
     {
         var user = new Argument<string>("user") { Description = "The user whose permissions the token has" };
-        var note = new Option<string?>("--note") { Description = "A note, such as the program that uses the token", HelpName = "text" };
-        var expires = new Option<string?>("--expires") { Description = $"When the token expires: 12h, 30d, or never (default {Default})", HelpName = "time" };
+        var note = new Option<string?>("--note")
+        {
+            Description = "A note, such as the program that uses the token",
+            HelpName = "text",
+        };
+        var expires = new Option<string?>("--expires")
+        {
+            Description = $"When the token expires: 12h, 30d, or never (default {Default})",
+            HelpName = "time",
+        };
         Option<bool> dryRun = AccountEdit.DryRun();
         var verb = new GraftVerb("create", "Make a token, and print it. It can't be shown again")
         {
@@ -50,60 +58,64 @@ internal static class TokenVerb
                 {
                     string owner = AccountEdit.Find(list, run.Typed.GetValue(user)!).Name;
                     var token = new AccountToken(id, owner, run.Typed.GetValue(note) ?? "", end, verifier);
-                    return (new AccountChange.AddToken(list.Revision, token), $"make a token of {owner}, which {Describe(end)}");
+                    return (
+                        new AccountChange.AddToken(list.Revision, token),
+                        $"make a token of {owner}, which {Describe(end)}"
+                    );
                 },
-                cancellation);
+                cancellation
+            );
             if (isDryRun)
             {
                 return await AccountEdit.ReportAsync(run, isDryRun, what);
             }
 
-            await run.Terminal.Out.WriteAsync(run.IsJson
-                ? JsonText.OfKind("TokenCreated", json =>
-                {
-                    json.WriteString("id", id);
-                    json.WriteString("token", text);
-                    json.WriteString("expires", end?.ToString("O", CultureInfo.InvariantCulture));
-                })
-                : $"{text}\n");
+            await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("TokenCreated", json =>
+                    {
+                        json.WriteString("id", id);
+                        json.WriteString("token", text);
+                        json.WriteString("expires", end?.ToString("O", CultureInfo.InvariantCulture));
+                    }) : $"{text}\n");
             run.Inform($"token {id} {Describe(end)}; it isn't shown again");
             return 0;
         });
     }
 
-    private static GraftVerb List(VerbBuilder verbs) => verbs.Calling(
-        new GraftVerb("list", "List tokens, without their secret part") { Examples = ["graft token list"] },
-        async (run, connection, cancellation) =>
-        {
-            AccountList list = await AccountEdit.ListAsync(connection, cancellation);
-            await run.Terminal.Out.WriteAsync(run.IsJson
-                ? JsonText.OfKind("TokenList", json =>
-                {
-                    json.WriteStartArray("tokens");
-                    foreach (AccountToken token in list.Tokens.Values)
-                    {
-                        json.WriteStartObject();
-                        json.WriteString("id", token.Id);
-                        json.WriteString("user", token.User);
-                        json.WriteString("note", token.Note);
-                        json.WriteString("expires", token.Expires?.ToString("O", CultureInfo.InvariantCulture));
-                        json.WriteEndObject();
-                    }
+    private static GraftVerb List(VerbBuilder verbs) =>
+        verbs.Calling(
+            new GraftVerb("list", "List tokens, without their secret part") { Examples = ["graft token list"] },
+            async (run, connection, cancellation) =>
+            {
+                AccountList list = await AccountEdit.ListAsync(connection, cancellation);
+                await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("TokenList", json =>
+                        {
+                            json.WriteStartArray("tokens");
+                            foreach (AccountToken token in list.Tokens.Values)
+                            {
+                                json.WriteStartObject();
+                                json.WriteString("id", token.Id);
+                                json.WriteString("user", token.User);
+                                json.WriteString("note", token.Note);
+                                json.WriteString("expires", token.Expires?.ToString("O", CultureInfo.InvariantCulture));
+                                json.WriteEndObject();
+                            }
 
-                    json.WriteEndArray();
-                })
-                : run.Shape.Of(
-                    ["id", "user", "expires", "?note"],
-                    list.Tokens.Values.Select(token => (IReadOnlyList<string>)
-                        [token.Id, token.User, token.Expires?.ToString("yyyy-MM-dd HH:mm'Z'", CultureInfo.InvariantCulture) ?? "never", token.Note])));
-            return 0;
-        });
+                            json.WriteEndArray();
+                        }) : run.Shape.Of(["id", "user", "expires", "?note"], list.Tokens.Values.Select(token => (IReadOnlyList<string>)[token.Id, token.User, token.Expires?.ToString("yyyy-MM-dd HH:mm'Z'", CultureInfo.InvariantCulture) ?? "never", token.Note])));
+                return 0;
+            }
+        );
 
     private static GraftVerb Revoke(VerbBuilder verbs)
     {
         var id = new Argument<string>("id") { Description = "The token's id, from graft token list" };
         Option<bool> dryRun = AccountEdit.DryRun();
-        var verb = new GraftVerb("revoke", "Revoke a token, so that nobody can log in with it") { Arguments = { id }, Options = { dryRun }, Examples = ["graft token revoke 4f0c2a9be1d3"] };
+        var verb = new GraftVerb("revoke", "Revoke a token, so that nobody can log in with it")
+        {
+            Arguments = { id },
+            Options = { dryRun },
+            Examples = ["graft token revoke 4f0c2a9be1d3"],
+        };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
             bool isDryRun = run.Typed.GetValue(dryRun);
@@ -111,16 +123,20 @@ internal static class TokenVerb
             string what = await AccountEdit.MakeAsync(
                 connection,
                 isDryRun,
-                list => list.Tokens.GetValueOrDefault(which) is { } token
-                    ? (new AccountChange.RevokeToken(list.Revision, which), $"revoke token {which} of {token.User}")
-                    : throw AccountEdit.Refused($"there is no token '{which}'", "graft token list"),
-                cancellation);
+                list =>
+                    list.Tokens.GetValueOrDefault(which) is { } token
+                        ? (new AccountChange.RevokeToken(list.Revision, which), $"revoke token {which} of {token.User}")
+                        : throw AccountEdit.Refused($"there is no token '{which}'", "graft token list"),
+                cancellation
+            );
             return await AccountEdit.ReportAsync(run, isDryRun, what);
         });
     }
 
     private static string Describe(DateTimeOffset? end) =>
-        end is { } set ? $"expires {set.ToString("yyyy-MM-dd HH:mm'Z'", CultureInfo.InvariantCulture)}" : "never expires";
+        end is { } set
+            ? $"expires {set.ToString("yyyy-MM-dd HH:mm'Z'", CultureInfo.InvariantCulture)}"
+            : "never expires";
 
     private static DateTimeOffset? ReadEnd(string text, DateTimeOffset now)
     {
@@ -129,7 +145,8 @@ internal static class TokenVerb
             return null;
         }
 
-        return Durations.TryParse(text, out TimeSpan length) && length > TimeSpan.Zero ? now + length
+        return Durations.TryParse(text, out TimeSpan length) && length > TimeSpan.Zero
+            ? now + length
             : throw Failure.Usage($"--expires: expected a time such as 12h or 30d, or never, found '{text}'");
     }
 }

@@ -37,15 +37,26 @@ internal static class UserVerb
     private static GraftVerb Add(VerbBuilder verbs)
     {
         Argument<string> name = Name();
-        var permissions = new Argument<string[]>("permission") { Description = "What the user may do: admin, read, write, read:TABLE, write:TABLE", Arity = ArgumentArity.ZeroOrMore };
+        var permissions = new Argument<string[]>("permission")
+        {
+            Description = "What the user may do: admin, read, write, read:TABLE, write:TABLE",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
         Option<string?> file = NewPasswordFile();
-        var none = new Option<bool>("--no-password") { Description = "The user has no password, and logs in with tokens" };
+        var none = new Option<bool>("--no-password")
+        {
+            Description = "The user has no password, and logs in with tokens",
+        };
         Option<bool> dryRun = AccountEdit.DryRun();
         var verb = new GraftVerb("add", "Add a user")
         {
             Arguments = { name, permissions },
             Options = { file, none, dryRun },
-            Examples = ["graft user add root admin --secret-file /etc/graft/secret", "graft user add app read write:orders"],
+            Examples =
+            [
+                "graft user add root admin --secret-file /etc/graft/secret",
+                "graft user add app read write:orders",
+            ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
@@ -56,10 +67,19 @@ internal static class UserVerb
             string what = await AccountEdit.MakeAsync(
                 connection,
                 isDryRun,
-                list => list.Accounts.ContainsKey(user)
-                    ? throw AccountEdit.Refused($"the user '{user}' exists already", $"graft user grant {user} PERMISSION", $"graft user passwd {user}")
-                    : (new AccountChange.Put(list.Revision, user, rights, password), $"add {user} with {Describe(rights)}"),
-                cancellation);
+                list =>
+                    list.Accounts.ContainsKey(user)
+                        ? throw AccountEdit.Refused(
+                            $"the user '{user}' exists already",
+                            $"graft user grant {user} PERMISSION",
+                            $"graft user passwd {user}"
+                        )
+                        : (
+                            new AccountChange.Put(list.Revision, user, rights, password),
+                            $"add {user} with {Describe(rights)}"
+                        ),
+                cancellation
+            );
             return await AccountEdit.ReportAsync(run, isDryRun, what);
         });
     }
@@ -80,15 +100,33 @@ internal static class UserVerb
             bool isDryRun = run.Typed.GetValue(dryRun);
             AuthFile users = AuthFile.Read(await SqlInput.ReadFileAsync(run.Typed.GetValue(file)!, cancellation));
             AccountList there = await AccountEdit.ListAsync(connection, cancellation);
-            foreach ((string user, string password, AccountRights rights) in users.Users.Where(each => !there.Accounts.ContainsKey(each.Name)))
+            foreach (
+                (string user, string password, AccountRights rights) in users.Users.Where(each =>
+                    !there.Accounts.ContainsKey(each.Name)
+                )
+            )
             {
                 Verifier? verifier = isDryRun ? null : Verifier.OfPassword(password);
                 string what = await AccountEdit.MakeAsync(
-                    connection, isDryRun, list => (new AccountChange.Put(list.Revision, user, rights, verifier), $"add {user} with {Describe(rights)}"), cancellation);
+                    connection,
+                    isDryRun,
+                    list =>
+                        (
+                            new AccountChange.Put(list.Revision, user, rights, verifier),
+                            $"add {user} with {Describe(rights)}"
+                        ),
+                    cancellation
+                );
                 await AccountEdit.ReportAsync(run, isDryRun, what);
             }
 
-            foreach (string omitted in users.Omitted.Concat(users.Users.Where(each => there.Accounts.ContainsKey(each.Name)).Select(static each => $"{each.Name}: there is such a user already")))
+            foreach (
+                string omitted in users.Omitted.Concat(
+                    users
+                        .Users.Where(each => there.Accounts.ContainsKey(each.Name))
+                        .Select(static each => $"{each.Name}: there is such a user already")
+                )
+            )
             {
                 run.Inform($"left out: {omitted}");
             }
@@ -101,7 +139,12 @@ internal static class UserVerb
     {
         Argument<string> name = Name();
         Option<bool> dryRun = AccountEdit.DryRun();
-        var verb = new GraftVerb("remove", "Remove a user and its tokens") { Arguments = { name }, Options = { dryRun }, Examples = ["graft user remove ada --dry-run"] };
+        var verb = new GraftVerb("remove", "Remove a user and its tokens")
+        {
+            Arguments = { name },
+            Options = { dryRun },
+            Examples = ["graft user remove ada --dry-run"],
+        };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
             bool isDryRun = run.Typed.GetValue(dryRun);
@@ -112,9 +155,13 @@ internal static class UserVerb
                 {
                     string user = AccountEdit.Find(list, run.Typed.GetValue(name)!).Name;
                     int tokens = list.Tokens.Values.Count(token => token.User == user);
-                    return (new AccountChange.Remove(list.Revision, user), $"remove {user}{(tokens > 0 ? $" and {Words.Count(tokens, "token")}" : "")}");
+                    return (
+                        new AccountChange.Remove(list.Revision, user),
+                        $"remove {user}{(tokens > 0 ? $" and {Words.Count(tokens, "token")}" : "")}"
+                    );
                 },
-                cancellation);
+                cancellation
+            );
             return await AccountEdit.ReportAsync(run, isDryRun, what);
         });
     }
@@ -140,8 +187,13 @@ internal static class UserVerb
             string what = await AccountEdit.MakeAsync(
                 connection,
                 isDryRun,
-                list => (new AccountChange.Put(list.Revision, user, AccountEdit.Find(list, user).Rights, password), $"change the password of {user}"),
-                cancellation);
+                list =>
+                    (
+                        new AccountChange.Put(list.Revision, user, AccountEdit.Find(list, user).Rights, password),
+                        $"change the password of {user}"
+                    ),
+                cancellation
+            );
             return await AccountEdit.ReportAsync(run, isDryRun, what);
         });
     }
@@ -149,9 +201,18 @@ internal static class UserVerb
     private static GraftVerb Rights(VerbBuilder verbs, string verbName, string description, bool isGranted)
     {
         Argument<string> name = Name();
-        var permissions = new Argument<string[]>("permission") { Description = "admin, read, write, read:TABLE, write:TABLE", Arity = ArgumentArity.OneOrMore };
+        var permissions = new Argument<string[]>("permission")
+        {
+            Description = "admin, read, write, read:TABLE, write:TABLE",
+            Arity = ArgumentArity.OneOrMore,
+        };
         Option<bool> dryRun = AccountEdit.DryRun();
-        var verb = new GraftVerb(verbName, description) { Arguments = { name, permissions }, Options = { dryRun }, Examples = [$"graft user {verbName} ada read:orders write:orders"] };
+        var verb = new GraftVerb(verbName, description)
+        {
+            Arguments = { name, permissions },
+            Options = { dryRun },
+            Examples = [$"graft user {verbName} ada read:orders write:orders"],
+        };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
             bool isDryRun = run.Typed.GetValue(dryRun);
@@ -163,30 +224,45 @@ internal static class UserVerb
                 {
                     Account account = AccountEdit.Find(list, run.Typed.GetValue(name)!);
                     AccountRights rights = Changed(account.Rights, which, isGranted);
-                    return (new AccountChange.Put(list.Revision, account.Name, rights, null), $"leave {account.Name} with {Describe(rights)}");
+                    return (
+                        new AccountChange.Put(list.Revision, account.Name, rights, null),
+                        $"leave {account.Name} with {Describe(rights)}"
+                    );
                 },
-                cancellation);
+                cancellation
+            );
             return await AccountEdit.ReportAsync(run, isDryRun, what);
         });
     }
 
-    private static GraftVerb List(VerbBuilder verbs) => verbs.Calling(
-        new GraftVerb("list", "List users and their permissions") { Examples = ["graft user list"] },
-        async (run, connection, cancellation) =>
-        {
-            AccountList list = await AccountEdit.ListAsync(connection, cancellation);
-            await run.Terminal.Data.WriteAsync(run.IsJson
-                ? JsonText.OfKind("UserList", json => WriteJson(json, list))
-                : run.Shape.Of(
-                    ["name", "login", ">tokens", "permissions"],
-                    list.Accounts.Values.Select(account => (IReadOnlyList<string>)
-                    [
-                        account.Name, account.Password is null ? "token" : "password", Words.Number((ulong)CountTokens(list, account)), Describe(account.Rights),
-                    ])));
-            return 0;
-        });
+    private static GraftVerb List(VerbBuilder verbs) =>
+        verbs.Calling(
+            new GraftVerb("list", "List users and their permissions") { Examples = ["graft user list"] },
+            async (run, connection, cancellation) =>
+            {
+                AccountList list = await AccountEdit.ListAsync(connection, cancellation);
+                await run.Terminal.Data.WriteAsync(
+                    run.IsJson
+                        ? JsonText.OfKind("UserList", json => WriteJson(json, list))
+                        : run.Shape.Of(
+                            ["name", "login", ">tokens", "permissions"],
+                            list.Accounts.Values.Select(account =>
+                                (IReadOnlyList<string>)
+                                    [
+                                        account.Name,
+                                        account.Password is null ? "token" : "password",
+                                        Words.Number((ulong)CountTokens(list, account)),
+                                        Describe(account.Rights),
+                                    ]
+                            )
+                        )
+                );
+                return 0;
+            }
+        );
 
-    private static int CountTokens(AccountList list, Account account) => list.Tokens.Values.Count(token => token.User == account.Name);
+    private static int CountTokens(AccountList list, Account account) =>
+        list.Tokens.Values.Count(token => token.User == account.Name);
 
     private static void WriteJson(Utf8JsonWriter json, AccountList list)
     {
@@ -213,34 +289,50 @@ internal static class UserVerb
 
     private static Argument<string> Name() => new("name") { Description = "The user's name" };
 
-    private static Option<string?> NewPasswordFile() => new("--new-password-file") { Description = "File with the new password. Without it, the command asks", HelpName = "path" };
+    private static Option<string?> NewPasswordFile() =>
+        new("--new-password-file")
+        {
+            Description = "File with the new password. Without it, the command asks",
+            HelpName = "path",
+        };
 
     private static string Describe(AccountRights rights) => rights.Names.Any() ? rights.ToString() : "no permissions";
 
     // In HTTP Basic authentication, a colon terminates the user name.
     private static string CheckedName(string name) =>
-        name.Length > 0 && !name.Contains(':', StringComparison.Ordinal) && !name.Any(static letter => char.IsControl(letter) || letter == '\uFFFD')
-            && System.Text.Encoding.UTF8.GetByteCount(name) <= Account.NameBytesMax
+        name.Length > 0
+        && !name.Contains(':', StringComparison.Ordinal)
+        && !name.Any(static letter => char.IsControl(letter) || letter == '\uFFFD')
+        && System.Text.Encoding.UTF8.GetByteCount(name) <= Account.NameBytesMax
             ? name
             : throw Failure.Usage(
-                $"a name has 1 to {Account.NameBytesMax} bytes of UTF-8, no colon and no line break, found '{name}'");
+                $"a name has 1 to {Account.NameBytesMax} bytes of UTF-8, no colon and no line break, found '{name}'"
+            );
 
-    private static AccountRights Changed(AccountRights rights, IEnumerable<string> permissions, bool isGranted) => permissions.Aggregate(
-        rights,
-        (so, permission) => so.Change(permission, isGranted) ?? throw Failure.Usage($"there is no permission '{permission}'; there are admin, read, write, read:TABLE, write:TABLE"));
+    private static AccountRights Changed(AccountRights rights, IEnumerable<string> permissions, bool isGranted) =>
+        permissions.Aggregate(rights, (so, permission) =>
+            so.Change(permission, isGranted)
+            ?? throw Failure.Usage(
+                $"there is no permission '{permission}'; there are admin, read, write, read:TABLE, write:TABLE"
+            )
+        );
 
     private static Verifier NewPassword(Invocation run, Option<string?> file, string user)
     {
-        string? password = run.Typed.GetValue(file) is { } path ? SecretText.ReadFile(path)
+        string? password = run.Typed.GetValue(file) is { } path
+            ? SecretText.ReadFile(path)
             : SecretText.ReadVariable(run.Terminal, "GRAFT_NEW_PASSWORD") ?? PromptTwice(run, user);
         return password is null ? throw Failure.Usage("a new password is needed: --new-password-file FILE")
-            : password.Length < PasswordLengthMin ? throw Failure.Usage($"a password has at least {PasswordLengthMin} characters")
+            : password.Length < PasswordLengthMin
+                ? throw Failure.Usage($"a password has at least {PasswordLengthMin} characters")
             : Verifier.OfPassword(password);
     }
 
     private static string? PromptTwice(Invocation run, string user)
     {
         string? first = SecretText.Prompt(run.Terminal, $"New password of {user}: ");
-        return first is null || first == SecretText.Prompt(run.Terminal, "The same again: ") ? first : throw Failure.Usage("the two passwords differ");
+        return first is null || first == SecretText.Prompt(run.Terminal, "The same again: ")
+            ? first
+            : throw Failure.Usage("the two passwords differ");
     }
 }

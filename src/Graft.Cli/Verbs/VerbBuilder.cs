@@ -23,8 +23,10 @@ internal sealed class VerbBuilder(Globals globals, Terminal terminal)
     /// Attaches a read-only action that connects to the cluster. Its connections are left to close at process exit,
     /// which is faster than closing each one.
     /// </summary>
-    internal GraftVerb CallingReadOnly(GraftVerb verb, Func<Invocation, Connection, CancellationToken, Task<int>> run) =>
-        With(verb, (invocation, cancellation) => run(invocation, new Connection(invocation), cancellation));
+    internal GraftVerb CallingReadOnly(
+        GraftVerb verb,
+        Func<Invocation, Connection, CancellationToken, Task<int>> run
+    ) => With(verb, (invocation, cancellation) => run(invocation, new Connection(invocation), cancellation));
 
     /// <summary>Creates an invocation from a partial command line. It never prompts for a password.</summary>
     internal Invocation RunOf(ParseResult typed) => new(typed, globals, terminal with { IsInputTerminal = false });
@@ -33,7 +35,8 @@ internal sealed class VerbBuilder(Globals globals, Terminal terminal)
     internal Settings SettingsOfNodes(Invocation run) => Settings.Of(run.Typed, globals, terminal, SettingUse.Nodes);
 
     /// <summary>Returns the paths of the applicable configuration files, whether or not they exist.</summary>
-    internal string[] FilesOf(Invocation run, SettingUse use) => ConfigFiles.Find(run.Typed.GetValue(globals.Config), terminal, use).Paths;
+    internal string[] FilesOf(Invocation run, SettingUse use) =>
+        ConfigFiles.Find(run.Typed.GetValue(globals.Config), terminal, use).Paths;
 
     /// <summary>Returns the context names for completion, or none if a file can't be read.</summary>
     internal string[] ContextNames() => Globals.ContextNames(terminal);

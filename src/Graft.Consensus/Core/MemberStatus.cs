@@ -31,4 +31,5 @@ public sealed record MemberStatus(
     long SnapshotBytes,
     long SnapshotTotal,
     bool IsCaughtUp,
-    bool IsTooSlow);
+    bool IsTooSlow
+);

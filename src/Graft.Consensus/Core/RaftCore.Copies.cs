@@ -48,13 +48,17 @@ public sealed partial class RaftCore
         leader.Self?.Pace.Begin(_log.Last.Index, Instant.Earlier(_now, DiskPendingSince));
         (DataReplicaSet incoming, DataReplicaSet outgoing) = leader.Tracker.Copies;
         leader.SendableToWitnesses = LogIndex.Min(
-            incoming.Sendable(_now, _options.ElectionTimeout), outgoing.Sendable(_now, _options.ElectionTimeout));
+            incoming.Sendable(_now, _options.ElectionTimeout),
+            outgoing.Sendable(_now, _options.ElectionTimeout)
+        );
         if (Planted.WitnessTakesSingleCopy)
         {
             leader.SendableToWitnesses = LogIndex.Zero;
             foreach (Progress member in leader.Tracker.All)
             {
-                leader.SendableToWitnesses = IsEligible(member.Id) ? LogIndex.Max(leader.SendableToWitnesses, member.Match) : leader.SendableToWitnesses;
+                leader.SendableToWitnesses = IsEligible(member.Id)
+                    ? LogIndex.Max(leader.SendableToWitnesses, member.Match)
+                    : leader.SendableToWitnesses;
             }
         }
     }

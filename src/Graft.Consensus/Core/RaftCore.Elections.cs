@@ -51,8 +51,11 @@ public sealed partial class RaftCore
     /// after the crash, but a configuration is never appended before the previous one is committed.
     /// </remarks>
     private bool MayCampaign =>
-        _repair is null && !_isRetired && !_awaitsGap && !LacksSpaceForCommitted
-            && (MayLead(_memberships.Latest) || MayLead(LastSettledMembership) || Planted.AnybodyCampaigns);
+        _repair is null
+        && !_isRetired
+        && !_awaitsGap
+        && !LacksSpaceForCommitted
+        && (MayLead(_memberships.Latest) || MayLead(LastSettledMembership) || Planted.AnybodyCampaigns);
 
     private Membership LastSettledMembership =>
         _memberships.At(_memberships.LatestIndex > _commit ? _memberships.LatestIndex.Previous : _commit, out _);
@@ -65,7 +68,8 @@ public sealed partial class RaftCore
     /// Whether we heard from a leader, or restarted, within the last election timeout. We don't vote for another node
     /// during that time.
     /// </summary>
-    private bool IsSticky => _leader is not null || (_now < _leaderHeardAt + _options.ElectionTimeout && !Planted.NoStickiness);
+    private bool IsSticky =>
+        _leader is not null || (_now < _leaderHeardAt + _options.ElectionTimeout && !Planted.NoStickiness);
 
     private void ResetElectionTimer()
     {
@@ -159,15 +163,17 @@ public sealed partial class RaftCore
             : m.Term <= _term ? MessageReason.TermBehind
             : IsSticky ? MessageReason.LeaderAlive
             : WhyNotVote(m);
-        Send(Draft(MessageKind.PreVoteReply, m) with
-        {
-            // A grant carries the requested term. A rejection carries ours, which is how a candidate with an older term
-            // catches up.
-            Term = reason == MessageReason.None ? m.Term : _term,
-            Flags = reason == MessageReason.None ? MessageFlags.Granted : MessageFlags.None,
-            Reason = reason,
-            Sequence = m.Sequence,
-        });
+        Send(
+            Draft(MessageKind.PreVoteReply, m) with
+            {
+                // A grant carries the requested term. A rejection carries ours, which is how a candidate with an older term
+                // catches up.
+                Term = reason == MessageReason.None ? m.Term : _term,
+                Flags = reason == MessageReason.None ? MessageFlags.Granted : MessageFlags.None,
+                Reason = reason,
+                Sequence = m.Sequence,
+            }
+        );
         if (Planted.PreVoteForgetsVote && reason == MessageReason.None)
         {
             _votedFor = null;
@@ -215,12 +221,14 @@ public sealed partial class RaftCore
         }
 
         // Send holds the reply back until the vote is durable (thesis §3.8).
-        Send(Draft(MessageKind.RequestVoteReply, m) with
-        {
-            Flags = granted ? MessageFlags.Granted : MessageFlags.None,
-            Reason = reason,
-            Sequence = m.Sequence,
-        });
+        Send(
+            Draft(MessageKind.RequestVoteReply, m) with
+            {
+                Flags = granted ? MessageFlags.Granted : MessageFlags.None,
+                Reason = reason,
+                Sequence = m.Sequence,
+            }
+        );
         return StepOutcome.Accepted;
     }
 

@@ -46,8 +46,11 @@ public sealed partial class RaftCore
     internal void FenceFailedTransfer(Instant now)
     {
         Observe(now);
-        if (_leader is { Transfer: null } leader && leader.TimeoutNowSentAt == _log.Last.Index
-            && HasCapacityFor(leader, 1, 0))
+        if (
+            _leader is { Transfer: null } leader
+            && leader.TimeoutNowSentAt == _log.Last.Index
+            && HasCapacityFor(leader, 1, 0)
+        )
         {
             AppendOwn(leader, membership: null);
         }

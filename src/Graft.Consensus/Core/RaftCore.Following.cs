@@ -8,12 +8,14 @@ public sealed partial class RaftCore
     {
         if (IsOfOtherLogKind(m))
         {
-            Send(Draft(MessageKind.AppendEntriesReply, m) with
-            {
-                Reason = MessageReason.OtherLogKind,
-                Last = m.Previous.Index,
-                Sequence = m.Sequence,
-            });
+            Send(
+                Draft(MessageKind.AppendEntriesReply, m) with
+                {
+                    Reason = MessageReason.OtherLogKind,
+                    Last = m.Previous.Index,
+                    Sequence = m.Sequence,
+                }
+            );
             return StepOutcome.Accepted;
         }
 
@@ -94,7 +96,10 @@ public sealed partial class RaftCore
         if (m.Last > _log.Last.Index)
         {
             DecideLogKind(KindOf(m));
-            _log.Append(Planted.ConflictIgnored ? Max(m.EntriesTerm, _log.Last.Term) : m.EntriesTerm, m.Last - _log.Last.Index);
+            _log.Append(
+                Planted.ConflictIgnored ? Max(m.EntriesTerm, _log.Last.Term) : m.EntriesTerm,
+                m.Last - _log.Last.Index
+            );
             if (m.Membership is { } membership)
             {
                 _memberships.Append(m.Last, membership);
@@ -137,13 +142,15 @@ public sealed partial class RaftCore
         // The hint is the last entry at which the logs may still match: at or below the rejected index, and of no later
         // term. It lets the leader skip a whole term per reply.
         EntryId hint = _log.LastAtOrBelow(previous.Index, previous.Term);
-        Send(Draft(MessageKind.AppendEntriesReply, m) with
-        {
-            Reason = MessageReason.LogMismatch,
-            Entry = hint.Index < _commit ? new EntryId(_log.TermAt(_commit), _commit) : hint,
-            Last = previous.Index,
-            Sequence = m.Sequence,
-        });
+        Send(
+            Draft(MessageKind.AppendEntriesReply, m) with
+            {
+                Reason = MessageReason.LogMismatch,
+                Entry = hint.Index < _commit ? new EntryId(_log.TermAt(_commit), _commit) : hint,
+                Last = previous.Index,
+                Sequence = m.Sequence,
+            }
+        );
     }
 
     private void OweAcknowledgement(FollowerState follower, in Message m)
@@ -181,13 +188,15 @@ public sealed partial class RaftCore
 
         follower.IsAcknowledgementOwed = !isAll;
         follower.Acknowledged = match;
-        Send(Draft(MessageKind.AppendEntriesReply, leader, follower.LeaderIncarnation) with
-        {
-            Flags = MessageFlags.Granted | HaltedFlag,
-            Last = match,
-            Commit = Unapplied,
-            Round = Confirmable(follower.Round),
-        });
+        Send(
+            Draft(MessageKind.AppendEntriesReply, leader, follower.LeaderIncarnation) with
+            {
+                Flags = MessageFlags.Granted | HaltedFlag,
+                Last = match,
+                Commit = Unapplied,
+                Round = Confirmable(follower.Round),
+            }
+        );
     }
 
     private StepOutcome HandleHeartbeat(in Message m, FollowerState follower)
@@ -199,11 +208,13 @@ public sealed partial class RaftCore
         {
             // Reply before quiescing, so that nothing is outstanding afterwards.
             bool rests = m.IsRest && MayQuiesce(m, follower);
-            Send(Draft(MessageKind.HeartbeatReply, m) with
-            {
-                Flags = (rests ? MessageFlags.Rest : MessageFlags.None) | HaltedFlag,
-                Commit = Unapplied,
-            });
+            Send(
+                Draft(MessageKind.HeartbeatReply, m) with
+                {
+                    Flags = (rests ? MessageFlags.Rest : MessageFlags.None) | HaltedFlag,
+                    Commit = Unapplied,
+                }
+            );
             _isResting = rests;
             AdvanceRepair(follower);
         }
@@ -236,7 +247,10 @@ public sealed partial class RaftCore
     // Never commit beyond the index verified against this leader: our entries after it may have diverged (thesis §3.5).
     private void LearnCommit(LogIndex leaderCommit, FollowerState follower)
     {
-        LogIndex commit = LogIndex.Min(leaderCommit, Planted.CommitBeyondVerified ? _log.Last.Index : follower.Verified);
+        LogIndex commit = LogIndex.Min(
+            leaderCommit,
+            Planted.CommitBeyondVerified ? _log.Last.Index : follower.Verified
+        );
         if (commit > _commit)
         {
             _commit = commit;

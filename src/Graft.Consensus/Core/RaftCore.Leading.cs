@@ -135,9 +135,7 @@ public sealed partial class RaftCore
     private void CheckQuorum(LeaderState leader)
     {
         Instant contact = ContactWithQuorum(leader);
-        if (_now >= leader.QuorumCheckFrom
-            && _now - contact >= _options.ElectionTimeout
-            && !Planted.NoQuorumCheck)
+        if (_now >= leader.QuorumCheckFrom && _now - contact >= _options.ElectionTimeout && !Planted.NoQuorumCheck)
         {
             BecomeFollower(_term, leader: null);
         }
@@ -185,12 +183,14 @@ public sealed partial class RaftCore
         // Cap at the index that this member has acknowledged: its later entries may have diverged.
         LogIndex commit = LogIndex.Min(_commit, progress.Match);
         progress.CommitSent = LogIndex.Max(progress.CommitSent, commit);
-        Send(Draft(MessageKind.Heartbeat, progress.Id, progress.Incarnation) with
-        {
-            Flags = asksRest ? MessageFlags.Rest : MessageFlags.None,
-            Commit = commit,
-            Round = round,
-        });
+        Send(
+            Draft(MessageKind.Heartbeat, progress.Id, progress.Incarnation) with
+            {
+                Flags = asksRest ? MessageFlags.Rest : MessageFlags.None,
+                Commit = commit,
+                Round = round,
+            }
+        );
     }
 
     // Only entries of the leader's own term are committed by counting replicas. Earlier entries are committed with them

@@ -33,7 +33,12 @@ public sealed partial class RaftCore
     /// The configuration that would be appended, which is joint if the voters differ; the current one if the change is
     /// rejected.
     /// </param>
-    public MembershipRefusal JudgeMembership(MembershipChange change, LogIndex expected, Instant now, out Membership next)
+    public MembershipRefusal JudgeMembership(
+        MembershipChange change,
+        LogIndex expected,
+        Instant now,
+        out Membership next
+    )
     {
         ArgumentNullException.ThrowIfNull(change);
         Observe(now);
@@ -84,7 +89,9 @@ public sealed partial class RaftCore
         }
 
         MembershipRefusal refusal = _memberships.Latest.TryChange(change, out next);
-        return refusal == MembershipRefusal.None && !ArePromotedReady(leader, change) ? MembershipRefusal.NotCaughtUp : refusal;
+        return refusal == MembershipRefusal.None && !ArePromotedReady(leader, change)
+            ? MembershipRefusal.NotCaughtUp
+            : refusal;
     }
 
     /// <summary>
@@ -192,9 +199,12 @@ public sealed partial class RaftCore
         Membership next = _memberships.Latest;
         foreach (Member member in _memberships.Latest.Members)
         {
-            if (member.Role == MemberRole.Joining
+            if (
+                member.Role == MemberRole.Joining
                 && (IsCaughtUp(leader.Tracker.Find(member.Id)) || Planted.PromotedUnseen)
-                && _memberships.Latest.TryChange(change.Promote(member.Id), out Membership with) == MembershipRefusal.None)
+                && _memberships.Latest.TryChange(change.Promote(member.Id), out Membership with)
+                    == MembershipRefusal.None
+            )
             {
                 (change, next) = (change.Promote(member.Id), with);
             }

@@ -30,7 +30,10 @@ public sealed partial class RaftCore
     private const int HeldMessagesMax = 1024;
 
     private bool HasUnsubmitted =>
-        _isHardStateDirty || _submitted < LogIndex.Min(_log.Last.Index, _storable) || _truncateAfter is not null || _install is not null;
+        _isHardStateDirty
+        || _submitted < LogIndex.Min(_log.Last.Index, _storable)
+        || _truncateAfter is not null
+        || _install is not null;
 
     /// <summary>Reports that an fsync covering the receipt's persist request has succeeded.</summary>
     /// <returns>False, with no effect, if the receipt matches no outstanding request.</returns>
@@ -162,18 +165,22 @@ public sealed partial class RaftCore
     }
 
     private Message Draft(MessageKind kind, in Message answered) =>
-        Draft(kind, answered.From, answered.FromIncarnation) with { Round = Confirmable(answered.Round) };
+        Draft(kind, answered.From, answered.FromIncarnation) with
+        {
+            Round = Confirmable(answered.Round),
+        };
 
-    private Message Draft(MessageKind kind, NodeId to, Incarnation toIncarnation) => new()
-    {
-        Kind = kind,
-        Cluster = _options.Cluster,
-        From = _self,
-        FromIncarnation = _options.Incarnation,
-        To = to,
-        ToIncarnation = toIncarnation,
-        Term = _term,
-    };
+    private Message Draft(MessageKind kind, NodeId to, Incarnation toIncarnation) =>
+        new()
+        {
+            Kind = kind,
+            Cluster = _options.Cluster,
+            From = _self,
+            FromIncarnation = _options.Incarnation,
+            To = to,
+            ToIncarnation = toIncarnation,
+            Term = _term,
+        };
 
     // Every message implies that we are in its term, so it is held until term and vote are durable. One rule for all
     // messages is safer than a list of the kinds that need it.
@@ -188,7 +195,10 @@ public sealed partial class RaftCore
             return;
         }
 
-        if (behind <= _persist.CompletedThrough || (Planted.VoteLeavesBeforeDurable && message.Kind == MessageKind.RequestVoteReply))
+        if (
+            behind <= _persist.CompletedThrough
+            || (Planted.VoteLeavesBeforeDurable && message.Kind == MessageKind.RequestVoteReply)
+        )
         {
             _outbox.Add(message);
         }
@@ -238,7 +248,8 @@ public sealed partial class RaftCore
             resetsLog,
             _truncateAfter,
             first,
-            last);
+            last
+        );
         LogIndex ceiling = resetsLog ? LogIndex.Zero : _truncateAfter ?? new LogIndex(ulong.MaxValue);
         AddRuns(ready, first, last.Index);
         _persist.Add(order, ceiling, _now);

@@ -61,17 +61,20 @@ public sealed partial class RaftCore
         _earliestReadDeadline = Instant.Earlier(_earliestReadDeadline, read.Deadline);
     }
 
-    private void EndRead(ReadId id, ReadOutcome outcome) => _readResults.Add(new ReadResult(id, outcome, default, default));
+    private void EndRead(ReadId id, ReadOutcome outcome) =>
+        _readResults.Add(new ReadResult(id, outcome, default, default));
 
     private StepOutcome HandleReadIndex(in Message m)
     {
         if (_leader is null || _pendingReads.Count >= _options.ReadsPendingMax)
         {
-            Send(Draft(MessageKind.ReadIndexReply, m) with
-            {
-                Reason = _leader is null ? MessageReason.NotLeader : MessageReason.Overloaded,
-                Sequence = m.Sequence,
-            });
+            Send(
+                Draft(MessageKind.ReadIndexReply, m) with
+                {
+                    Reason = _leader is null ? MessageReason.NotLeader : MessageReason.Overloaded,
+                    Sequence = m.Sequence,
+                }
+            );
             return StepOutcome.Accepted;
         }
 
@@ -82,7 +85,17 @@ public sealed partial class RaftCore
 
         ReadLevel level = m.TakesLease ? ReadLevel.Lease : ReadLevel.Linearizable;
         var id = new ReadId(m.Sequence);
-        AddRead(new ReadIndexRequest(id, m.From, m.FromIncarnation, level, _now + (_options.ElectionTimeout * 2), 0, default));
+        AddRead(
+            new ReadIndexRequest(
+                id,
+                m.From,
+                m.FromIncarnation,
+                level,
+                _now + (_options.ElectionTimeout * 2),
+                0,
+                default
+            )
+        );
         return StepOutcome.Accepted;
     }
 
@@ -111,9 +124,11 @@ public sealed partial class RaftCore
             if (read.Asker is null && read.Stamp == m.Sequence)
             {
                 ReadLevel level = m.TakesLease ? ReadLevel.Lease : ReadLevel.Linearizable;
-                _readResults.Add(m.IsGranted
-                    ? new ReadResult(read.Id, ReadOutcome.Confirmed, m.Last, level)
-                    : new ReadResult(read.Id, ReadOutcome.Overloaded, default, default));
+                _readResults.Add(
+                    m.IsGranted
+                        ? new ReadResult(read.Id, ReadOutcome.Confirmed, m.Last, level)
+                        : new ReadResult(read.Id, ReadOutcome.Overloaded, default, default)
+                );
             }
             else
             {
@@ -217,18 +232,19 @@ public sealed partial class RaftCore
         }
     }
 
-    private Message DraftReadIndex(FollowerState follower, NodeId leader, ulong batch, MessageFlags flags) => new()
-    {
-        Kind = MessageKind.ReadIndex,
-        Flags = flags,
-        Cluster = _options.Cluster,
-        From = _self,
-        FromIncarnation = _options.Incarnation,
-        To = leader,
-        ToIncarnation = follower.LeaderIncarnation,
-        Term = _term,
-        Sequence = batch,
-    };
+    private Message DraftReadIndex(FollowerState follower, NodeId leader, ulong batch, MessageFlags flags) =>
+        new()
+        {
+            Kind = MessageKind.ReadIndex,
+            Flags = flags,
+            Cluster = _options.Cluster,
+            From = _self,
+            FromIncarnation = _options.Incarnation,
+            To = leader,
+            ToIncarnation = follower.LeaderIncarnation,
+            Term = _term,
+            Sequence = batch,
+        };
 
     /// <summary>
     /// Shortens leases because another node has a shorter election timeout, and so may help elect a new leader sooner.
@@ -237,7 +253,8 @@ public sealed partial class RaftCore
     /// The shortest election timeout of all voters; this node's own is used if it is shorter. Zero disables leases, for
     /// when the clock is unreliable.
     /// </param>
-    public void LimitLease(TimeSpan least) => _shortestTimeout = least < _options.ElectionTimeout ? least : _options.ElectionTimeout;
+    public void LimitLease(TimeSpan least) =>
+        _shortestTimeout = least < _options.ElectionTimeout ? least : _options.ElectionTimeout;
 
     /// <summary>
     /// Whether a read may be served without a heartbeat round: a quorum confirmed a round that started less than a
@@ -252,7 +269,9 @@ public sealed partial class RaftCore
 
         ulong round = leader.Tracker.ConfirmedRound();
         Instant start = Planted.LeaseFromAnswer ? leader.Tracker.QuorumContact() : leader.Rounds.StartedAt(round);
-        TimeSpan duration = Planted.LeaseIgnoresDrift ? _options.ElectionTimeout * 1.5 : _options.LeaseOf(_shortestTimeout);
+        TimeSpan duration = Planted.LeaseIgnoresDrift
+            ? _options.ElectionTimeout * 1.5
+            : _options.LeaseOf(_shortestTimeout);
         return round >= leader.LeaseFromRound && _now < start + duration;
     }
 
@@ -327,13 +346,15 @@ public sealed partial class RaftCore
             return;
         }
 
-        Send(Draft(MessageKind.ReadIndexReply, asker, read.AskerIncarnation) with
-        {
-            Flags = MessageFlags.Granted | (level == ReadLevel.Lease ? MessageFlags.Lease : MessageFlags.None),
-            Last = read.Index,
-            Commit = _commit,
-            Sequence = read.Id.Value,
-        });
+        Send(
+            Draft(MessageKind.ReadIndexReply, asker, read.AskerIncarnation) with
+            {
+                Flags = MessageFlags.Granted | (level == ReadLevel.Lease ? MessageFlags.Lease : MessageFlags.None),
+                Last = read.Index,
+                Commit = _commit,
+                Sequence = read.Id.Value,
+            }
+        );
     }
 
     // Local reads survive a leader change. Retrying them on the next leader only makes them fresher than required.
@@ -355,11 +376,13 @@ public sealed partial class RaftCore
             ReadIndexRequest read = _pendingReads[i];
             if (read.Asker is { } asker)
             {
-                Send(Draft(MessageKind.ReadIndexReply, asker, read.AskerIncarnation) with
-                {
-                    Reason = MessageReason.NotLeader,
-                    Sequence = read.Id.Value,
-                });
+                Send(
+                    Draft(MessageKind.ReadIndexReply, asker, read.AskerIncarnation) with
+                    {
+                        Reason = MessageReason.NotLeader,
+                        Sequence = read.Id.Value,
+                    }
+                );
             }
         }
 

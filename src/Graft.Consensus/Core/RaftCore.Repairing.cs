@@ -40,11 +40,13 @@ public sealed partial class RaftCore
         {
             // A leader resends a lost append once a later round is confirmed, but we confirm none. This reply prompts
             // it to continue.
-            Send(Draft(MessageKind.AppendEntriesReply, leader, follower.LeaderIncarnation) with
-            {
-                Flags = MessageFlags.Granted,
-                Last = Acknowledgeable(LogIndex.Min(_durable, follower.Verified)),
-            });
+            Send(
+                Draft(MessageKind.AppendEntriesReply, leader, follower.LeaderIncarnation) with
+                {
+                    Flags = MessageFlags.Granted,
+                    Last = Acknowledgeable(LogIndex.Min(_durable, follower.Verified)),
+                }
+            );
         }
     }
 
@@ -57,12 +59,14 @@ public sealed partial class RaftCore
         {
             if (member.Id != _self && member.IsVoter && !repair.HasHeardTerm(member.Id))
             {
-                Send(Draft(MessageKind.PreVote, member.Id, Incarnation.Unknown) with
-                {
-                    Term = _term.Next,
-                    Entry = _log.Last,
-                    Sequence = question,
-                });
+                Send(
+                    Draft(MessageKind.PreVote, member.Id, Incarnation.Unknown) with
+                    {
+                        Term = _term.Next,
+                        Entry = _log.Last,
+                        Sequence = question,
+                    }
+                );
             }
         }
     }

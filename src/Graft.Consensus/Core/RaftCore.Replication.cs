@@ -39,35 +39,46 @@ public sealed partial class RaftCore
         }
     }
 
-    private bool CanSend(Progress progress) => progress.State switch
-    {
-        ProgressState.Probe => !progress.Probe.IsInFlight && progress.AwaitsHostFor == 0,
-        ProgressState.Replicate => progress.AwaitsHostFor == 0
-            && (!progress.Inflights.IsFull || Planted.WindowIgnored)
-            && (progress.Next.Value - 1 - progress.Match.Value) < (ulong)_options.WindowEntriesMax,
-        _ => false,
-    };
+    private bool CanSend(Progress progress) =>
+        progress.State switch
+        {
+            ProgressState.Probe => !progress.Probe.IsInFlight && progress.AwaitsHostFor == 0,
+            ProgressState.Replicate => progress.AwaitsHostFor == 0
+                && (!progress.Inflights.IsFull || Planted.WindowIgnored)
+                && (progress.Next.Value - 1 - progress.Match.Value) < (ulong)_options.WindowEntriesMax,
+            _ => false,
+        };
 
     private LogIndex SendableTo(LeaderState leader, Progress progress) =>
         progress.IsWitness ? LogIndex.Min(leader.SendableToWitnesses, _log.Last.Index) : _log.Last.Index;
 
     private void SendAppend(LeaderState leader, Progress progress, EntryId previous)
     {
-        LogIndex last = EndOfRange(leader, progress, previous.Index, out long bytes, out bool hostClips, out Membership? membership);
+        LogIndex last = EndOfRange(
+            leader,
+            progress,
+            previous.Index,
+            out long bytes,
+            out bool hostClips,
+            out Membership? membership
+        );
         ulong sequence = _nextAppend++;
-        Send(Draft(MessageKind.AppendEntries, progress.Id, progress.Incarnation) with
-        {
-            Flags = (hostClips ? MessageFlags.HostClips : MessageFlags.None)
-                | (progress.IsWitness ? MessageFlags.HeadersOnly : MessageFlags.None),
-            Entry = previous,
-            Last = last,
-            EntriesTerm = last == previous.Index ? Term.Zero : _log.TermAt(last),
-            Commit = _commit,
-            Round = leader.Rounds.Current,
-            Sequence = sequence,
-            Bytes = bytes,
-            Membership = membership,
-        });
+        Send(
+            Draft(MessageKind.AppendEntries, progress.Id, progress.Incarnation) with
+            {
+                Flags =
+                    (hostClips ? MessageFlags.HostClips : MessageFlags.None)
+                    | (progress.IsWitness ? MessageFlags.HeadersOnly : MessageFlags.None),
+                Entry = previous,
+                Last = last,
+                EntriesTerm = last == previous.Index ? Term.Zero : _log.TermAt(last),
+                Commit = _commit,
+                Round = leader.Rounds.Current,
+                Sequence = sequence,
+                Bytes = bytes,
+                Membership = membership,
+            }
+        );
         if (progress.IsWitness && last > previous.Index)
         {
             OnSentToWitness(leader, last);
@@ -95,7 +106,13 @@ public sealed partial class RaftCore
     // An append covers one term, contains at most one configuration (as its last entry), and respects the entry and
     // byte limits.
     private LogIndex EndOfRange(
-        LeaderState leader, Progress progress, LogIndex previous, out long bytes, out bool hostClips, out Membership? membership)
+        LeaderState leader,
+        Progress progress,
+        LogIndex previous,
+        out long bytes,
+        out bool hostClips,
+        out Membership? membership
+    )
     {
         (bytes, hostClips, membership) = (0, false, null);
         LogIndex end = SendableTo(leader, progress);
@@ -105,7 +122,9 @@ public sealed partial class RaftCore
         }
 
         LogIndex first = previous.Next;
-        ulong room = (ulong)_options.WindowEntriesMax - Math.Min((ulong)_options.WindowEntriesMax - 1, previous - progress.Match);
+        ulong room =
+            (ulong)_options.WindowEntriesMax
+            - Math.Min((ulong)_options.WindowEntriesMax - 1, previous - progress.Match);
         ulong most = Math.Min(room, (ulong)_options.MessageEntriesMax);
         LogIndex last = LogIndex.Min(LogIndex.Min(_log.RunAt(first).Last, end), previous + most);
         if (leader.Sizes.Knows(first))
@@ -120,7 +139,11 @@ public sealed partial class RaftCore
             bytes = _options.MessageBytesMax;
         }
 
-        if (_memberships.LatestIndex >= first && _memberships.TryFindFrom(first, out LogIndex at, out Membership? found) && at <= last)
+        if (
+            _memberships.LatestIndex >= first
+            && _memberships.TryFindFrom(first, out LogIndex at, out Membership? found)
+            && at <= last
+        )
         {
             membership = found;
             if (at < last && !hostClips)
@@ -151,7 +174,12 @@ public sealed partial class RaftCore
     {
         ArgumentOutOfRangeException.ThrowIfNegative(bytes);
         Observe(now);
-        if (_leader is not { } leader || leader.Tracker.Find(to) is not { } progress || progress.AwaitsHostFor != sequence || sequence == 0)
+        if (
+            _leader is not { } leader
+            || leader.Tracker.Find(to) is not { } progress
+            || progress.AwaitsHostFor != sequence
+            || sequence == 0
+        )
         {
             return;
         }
@@ -192,7 +220,11 @@ public sealed partial class RaftCore
     public void ReportUnreachable(NodeId member, Instant now)
     {
         Observe(now);
-        if (_leader is { } leader && leader.Tracker.Find(member) is { State: ProgressState.Replicate } progress && progress != leader.Self)
+        if (
+            _leader is { } leader
+            && leader.Tracker.Find(member) is { State: ProgressState.Replicate } progress
+            && progress != leader.Self
+        )
         {
             MarkBusy(leader);
             progress.BecomeProbe(_nextAppend, _now);
@@ -405,8 +437,10 @@ public sealed partial class RaftCore
         if (round > progress.Support.ConfirmedRound)
         {
             progress.Support.ConfirmedRound = round;
-            progress.Support.FollowedAt =
-                Instant.Later(progress.Support.FollowedAt, leader.Rounds.StartedNoEarlierThan(round));
+            progress.Support.FollowedAt = Instant.Later(
+                progress.Support.FollowedAt,
+                leader.Rounds.StartedNoEarlierThan(round)
+            );
             OnRoundConfirmed(leader);
         }
     }

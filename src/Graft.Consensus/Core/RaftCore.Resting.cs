@@ -141,7 +141,12 @@ public sealed partial class RaftCore
         foreach (Progress progress in leader.Tracker.All)
         {
             // An unreachable member can't agree. The host wakes us when it returns.
-            if (progress != leader.Self && progress.QuiescedIn != leader.QuiesceRound && !IsUnreachable(progress) && !Planted.RestsWithoutFollowers)
+            if (
+                progress != leader.Self
+                && progress.QuiescedIn != leader.QuiesceRound
+                && !IsUnreachable(progress)
+                && !Planted.RestsWithoutFollowers
+            )
             {
                 return;
             }
@@ -153,8 +158,18 @@ public sealed partial class RaftCore
 
     private bool IsIdle(LeaderState leader)
     {
-        bool isSettled = _commit == _log.Last.Index && HasOwnTermCommit(leader) && leader.NoticeAt == Instant.Never
-            && leader is { Transfer: null, HasJoining: false, OpenMembership: null, IsAbdicating: false, IsLeaseRevoked: false };
+        bool isSettled =
+            _commit == _log.Last.Index
+            && HasOwnTermCommit(leader)
+            && leader.NoticeAt == Instant.Never
+            && leader
+                is {
+                    Transfer: null,
+                    HasJoining: false,
+                    OpenMembership: null,
+                    IsAbdicating: false,
+                    IsLeaseRevoked: false
+                };
         if (!isSettled || !HasNoPendingWork || !HasQuorumContact(leader) || HasVoterWithShorterTimeout(leader))
         {
             return false;
@@ -162,7 +177,12 @@ public sealed partial class RaftCore
 
         foreach (Progress progress in leader.Tracker.All)
         {
-            if (progress != leader.Self && !IsUnreachable(progress) && !HasEverything(progress) && !Planted.RestsWithoutFollowers)
+            if (
+                progress != leader.Self
+                && !IsUnreachable(progress)
+                && !HasEverything(progress)
+                && !Planted.RestsWithoutFollowers
+            )
             {
                 return false;
             }
@@ -178,19 +198,31 @@ public sealed partial class RaftCore
 
     private bool HasEverything(Progress progress) =>
         progress is { State: ProgressState.Replicate, AwaitsHostFor: 0 }
-        && progress.Match == _log.Last.Index && progress.CommitSent == _commit && progress.Inflights.Count == 0;
+        && progress.Match == _log.Last.Index
+        && progress.CommitSent == _commit
+        && progress.Inflights.Count == 0;
 
     private bool IsUnreachable(Progress progress) => _now - progress.LastContact >= _options.ElectionTimeout;
 
     // Whether no operation is outstanding. Applies to both leader and follower.
     private bool HasNoPendingWork =>
-        _pendingReads.Count == 0 && _repair is null && _receiving is null && _handover is null && _transferResult is null
-        && _persist.Outstanding == 0 && !HasUnsubmitted && _heldMessages.Count == 0 && _durable == _log.Last.Index;
+        _pendingReads.Count == 0
+        && _repair is null
+        && _receiving is null
+        && _handover is null
+        && _transferResult is null
+        && _persist.Outstanding == 0
+        && !HasUnsubmitted
+        && _heldMessages.Count == 0
+        && _durable == _log.Last.Index;
 
     // A follower rests when it has all that its leader has, knows that it is committed, and has applied it: at rest it
     // couldn't say so any more. A halted follower rests too, and wakes the leader when it resumes.
     private bool MayQuiesce(in Message heartbeat, FollowerState follower) =>
-        heartbeat.Commit == _log.Last.Index && _commit == _log.Last.Index
-        && (Unapplied == LogIndex.Zero || IsHalted) && HasNoPendingWork
-        && !follower.IsAcknowledgementOwed && !follower.CampaignsOnceDurable;
+        heartbeat.Commit == _log.Last.Index
+        && _commit == _log.Last.Index
+        && (Unapplied == LogIndex.Zero || IsHalted)
+        && HasNoPendingWork
+        && !follower.IsAcknowledgementOwed
+        && !follower.CampaignsOnceDurable;
 }

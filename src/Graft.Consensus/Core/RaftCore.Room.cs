@@ -18,12 +18,17 @@ public sealed partial class RaftCore
 
     // Since when we have been waiting for the disk, either to complete a write or to have free space.
     private Instant DiskPendingSince =>
-        _full is { } full && full.Stored < _log.Last.Index ? Instant.Earlier(full.Since, _persist.OldestAt) : _persist.OldestAt;
+        _full is { } full && full.Stored < _log.Last.Index
+            ? Instant.Earlier(full.Since, _persist.OldestAt)
+            : _persist.OldestAt;
 
     // The last entry that counts in elections. Uncommitted entries that the disk rejected were never acknowledged, so
     // no node relies on them. If they counted, a node that can't store them would reject every candidate that lacks
     // them, yet couldn't become leader itself.
-    private EntryId LastInElections => _full is null || _leader is not null || Planted.RefusedEntriesCount ? _log.Last : EntryAt(LogIndex.Max(_durable, _commit));
+    private EntryId LastInElections =>
+        _full is null || _leader is not null || Planted.RefusedEntriesCount
+            ? _log.Last
+            : EntryAt(LogIndex.Max(_durable, _commit));
 
     // Other members have these entries and can become leader instead.
     private bool LacksSpaceForCommitted => _full is not null && _durable < _commit;

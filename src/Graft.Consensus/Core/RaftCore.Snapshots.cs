@@ -20,12 +20,14 @@ public sealed partial class RaftCore
         }
 
         progress.IsOfferDue = false;
-        Send(Draft(MessageKind.InstallSnapshot, progress.Id, progress.Incarnation) with
-        {
-            Flags = progress.IsWitness ? MessageFlags.HeadersOnly : MessageFlags.None,
-            Snapshot = progress.Snapshot,
-            Round = leader.Rounds.Current,
-        });
+        Send(
+            Draft(MessageKind.InstallSnapshot, progress.Id, progress.Incarnation) with
+            {
+                Flags = progress.IsWitness ? MessageFlags.HeadersOnly : MessageFlags.None,
+                Snapshot = progress.Snapshot,
+                Round = leader.Rounds.Current,
+            }
+        );
     }
 
     /// <summary>
@@ -105,7 +107,13 @@ public sealed partial class RaftCore
         {
             // Reject even if the snapshot would replace our whole log. Accepting it would be safe, but that case is
             // unreachable: a leader offers a snapshot only after appends, which we reject.
-            Send(Draft(MessageKind.InstallSnapshotReply, m) with { Reason = MessageReason.OtherLogKind, Entry = offered.Last });
+            Send(
+                Draft(MessageKind.InstallSnapshotReply, m) with
+                {
+                    Reason = MessageReason.OtherLogKind,
+                    Entry = offered.Last,
+                }
+            );
             return StepOutcome.Accepted;
         }
 
@@ -139,12 +147,14 @@ public sealed partial class RaftCore
             _isReceivingNew = true;
         }
 
-        Send(Draft(MessageKind.InstallSnapshotReply, m) with
-        {
-            Reason = MessageReason.Receiving,
-            Entry = offered.Last,
-            Bytes = _receiving.Value.Bytes,
-        });
+        Send(
+            Draft(MessageKind.InstallSnapshotReply, m) with
+            {
+                Reason = MessageReason.Receiving,
+                Entry = offered.Last,
+                Bytes = _receiving.Value.Bytes,
+            }
+        );
         return StepOutcome.Accepted;
     }
 
@@ -200,8 +210,11 @@ public sealed partial class RaftCore
 
     private void Install(Snapshot snapshot)
     {
-        bool keepsLog = (_log.Contains(snapshot.Last) || (Planted.InstallKeepsConflictingLog && snapshot.Last.Index < _log.Last.Index))
-            && !Planted.InstallDropsMatchingLog;
+        bool keepsLog =
+            (
+                _log.Contains(snapshot.Last)
+                || (Planted.InstallKeepsConflictingLog && snapshot.Last.Index < _log.Last.Index)
+            ) && !Planted.InstallDropsMatchingLog;
         if (!keepsLog)
         {
             ReplaceLog(snapshot);
@@ -264,7 +277,10 @@ public sealed partial class RaftCore
         Observe(now);
         if (snapshot.Last.Index > _commit)
         {
-            throw new ArgumentException($"The snapshot ends at {snapshot.Last}, above the commit index {_commit}.", nameof(snapshot));
+            throw new ArgumentException(
+                $"The snapshot ends at {snapshot.Last}, above the commit index {_commit}.",
+                nameof(snapshot)
+            );
         }
 
         if (_snapshot is { } newest && newest.Last.Index >= snapshot.Last.Index)
@@ -274,7 +290,10 @@ public sealed partial class RaftCore
 
         if (!_log.Contains(snapshot.Last))
         {
-            throw new ArgumentException($"The snapshot ends at {snapshot.Last}, which this log doesn't hold.", nameof(snapshot));
+            throw new ArgumentException(
+                $"The snapshot ends at {snapshot.Last}, which this log doesn't hold.",
+                nameof(snapshot)
+            );
         }
 
         _snapshot = snapshot;

@@ -58,11 +58,13 @@ public sealed partial class RaftCore
     private void SendState(NodeId leader, FollowerState follower)
     {
         follower.RepeatWakeUpAt = _now + _options.Heartbeat;
-        Send(Draft(MessageKind.HeartbeatReply, leader, follower.LeaderIncarnation) with
-        {
-            Flags = HaltedFlag,
-            Commit = Unapplied,
-        });
+        Send(
+            Draft(MessageKind.HeartbeatReply, leader, follower.LeaderIncarnation) with
+            {
+                Flags = HaltedFlag,
+                Commit = Unapplied,
+            }
+        );
     }
 
     /// <summary>
@@ -70,8 +72,11 @@ public sealed partial class RaftCore
     /// lags and callers would have to wait for it.
     /// </summary>
     internal bool IsStateFarBehind(NodeId? voter) =>
-        _leader is { } leader && (voter ?? BestSuccessor(leader)) is { } node
-            && leader.Tracker.Find(node) is { } progress && !IsUnreachable(progress) && IsFarBehind(progress);
+        _leader is { } leader
+        && (voter ?? BestSuccessor(leader)) is { } node
+        && leader.Tracker.Find(node) is { } progress
+        && !IsUnreachable(progress)
+        && IsFarBehind(progress);
 
     // Everybody would have to wait for a state that is far behind or halted. Every second time such a node stands all
     // the same: it may be the only one that can win.

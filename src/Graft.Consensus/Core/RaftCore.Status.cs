@@ -123,26 +123,31 @@ public sealed partial class RaftCore
 
     private ImmutableArray<MemberStatus> DescribeMembers(LeaderState leader)
     {
-        ImmutableArray<MemberStatus>.Builder members = ImmutableArray.CreateBuilder<MemberStatus>(leader.Tracker.All.Length);
+        ImmutableArray<MemberStatus>.Builder members = ImmutableArray.CreateBuilder<MemberStatus>(
+            leader.Tracker.All.Length
+        );
         foreach (Progress progress in leader.Tracker.All)
         {
             bool isSelf = progress == leader.Self;
-            members.Add(new MemberStatus(
-                _memberships.Latest.Find(progress.Id)!.Value,
-                isSelf ? ProgressState.Replicate : progress.State,
-                progress.Match,
-                isSelf ? _log.Last.Index.Next : progress.Next,
-                _log.Last.Index - progress.Match,
-                progress.Inflights.Count,
-                progress.Inflights.Bytes,
-                isSelf ? TimeSpan.Zero : _now - progress.LastContact,
-                !isSelf && _now - progress.LastContact > _options.Heartbeat * 2,
-                isSelf ? _options.Incarnation : progress.Incarnation,
-                progress.Snapshot?.Last,
-                progress.SnapshotBytes,
-                progress.Snapshot?.Bytes ?? 0,
-                isSelf || progress.CatchUp.IsDone || !progress.IsNonVoter,
-                progress.IsNonVoter && progress.CatchUp.IsTooSlow));
+            members.Add(
+                new MemberStatus(
+                    _memberships.Latest.Find(progress.Id)!.Value,
+                    isSelf ? ProgressState.Replicate : progress.State,
+                    progress.Match,
+                    isSelf ? _log.Last.Index.Next : progress.Next,
+                    _log.Last.Index - progress.Match,
+                    progress.Inflights.Count,
+                    progress.Inflights.Bytes,
+                    isSelf ? TimeSpan.Zero : _now - progress.LastContact,
+                    !isSelf && _now - progress.LastContact > _options.Heartbeat * 2,
+                    isSelf ? _options.Incarnation : progress.Incarnation,
+                    progress.Snapshot?.Last,
+                    progress.SnapshotBytes,
+                    progress.Snapshot?.Bytes ?? 0,
+                    isSelf || progress.CatchUp.IsDone || !progress.IsNonVoter,
+                    progress.IsNonVoter && progress.CatchUp.IsTooSlow
+                )
+            );
         }
 
         return members.MoveToImmutable();

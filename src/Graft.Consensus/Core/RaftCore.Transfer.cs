@@ -58,8 +58,11 @@ public sealed partial class RaftCore
             return TransferRefusal.NotEligible;
         }
 
-        if (leader.Tracker.Find(successor) is not { } progress || IsUnreachable(progress)
-            || (!isLeaving && (progress.StateLag.IsHalted || IsFarBehind(progress))))
+        if (
+            leader.Tracker.Find(successor) is not { } progress
+            || IsUnreachable(progress)
+            || (!isLeaving && (progress.StateLag.IsHalted || IsFarBehind(progress)))
+        )
         {
             return TransferRefusal.NobodyEligible;
         }
@@ -108,11 +111,13 @@ public sealed partial class RaftCore
         leader.IsLeaseRevoked = !Planted.TransferKeepsLease;
         leader.TimeoutNowSentAt = _log.Last.Index;
         Progress progress = leader.Tracker.Find(target)!;
-        Send(Draft(MessageKind.TimeoutNow, target, progress.Incarnation) with
-        {
-            Flags = isLeaving ? MessageFlags.Transfer : MessageFlags.None,
-            Last = _log.Last.Index,
-        });
+        Send(
+            Draft(MessageKind.TimeoutNow, target, progress.Incarnation) with
+            {
+                Flags = isLeaving ? MessageFlags.Transfer : MessageFlags.None,
+                Last = _log.Last.Index,
+            }
+        );
     }
 
     private StepOutcome HandleTimeoutNow(in Message m, FollowerState follower)
@@ -167,7 +172,8 @@ public sealed partial class RaftCore
         Progress? best = null;
         foreach (Progress progress in leader.Tracker.All)
         {
-            bool canLead = progress != leader.Self
+            bool canLead =
+                progress != leader.Self
                 && progress.State == ProgressState.Replicate
                 && IsEligible(progress.Id)
                 && _now - progress.LastContact < _options.ElectionTimeout;

@@ -160,7 +160,8 @@ public sealed partial class RaftCore
     public NodeId? VotedFor => _votedFor;
 
     /// <summary>The role of this node in the current term.</summary>
-    public Role Role => _leader is not null ? Role.Leader
+    public Role Role =>
+        _leader is not null ? Role.Leader
         : _candidate is null ? Role.Follower
         : _candidate.IsPreVote ? Role.PreCandidate
         : Role.Candidate;
@@ -240,7 +241,11 @@ public sealed partial class RaftCore
         StepOutcome outcome = Admit(message);
         if (outcome == StepOutcome.Accepted)
         {
-            WakeUp(isAnswered: message.Kind is MessageKind.AppendEntries or MessageKind.Heartbeat && message.Round > 0 && message.From == Leader);
+            WakeUp(
+                isAnswered: message.Kind is MessageKind.AppendEntries or MessageKind.Heartbeat
+                    && message.Round > 0
+                    && message.From == Leader
+            );
             outcome = Dispatch(message);
         }
 
@@ -322,12 +327,19 @@ public sealed partial class RaftCore
             return StepOutcome.FromSelf;
         }
 
-        if (!MessageCheck.IsWellFormed(m, NumberLimit, EntriesPerMessageLimit) || m.Term.Value > _term.Value + TermJumpMax)
+        if (
+            !MessageCheck.IsWellFormed(m, NumberLimit, EntriesPerMessageLimit)
+            || m.Term.Value > _term.Value + TermJumpMax
+        )
         {
             return StepOutcome.Malformed;
         }
 
-        if (m.ToIncarnation != Incarnation.Unknown && m.ToIncarnation != _options.Incarnation && !Planted.OldIncarnationsBelieved)
+        if (
+            m.ToIncarnation != Incarnation.Unknown
+            && m.ToIncarnation != _options.Incarnation
+            && !Planted.OldIncarnationsBelieved
+        )
         {
             return OnOtherIncarnation(m);
         }
@@ -348,7 +360,10 @@ public sealed partial class RaftCore
                 BecomeFollower(m.Term, leader: null);
             }
 
-            if (m.Term < _term && m.Kind is (MessageKind.AppendEntries or MessageKind.InstallSnapshot or MessageKind.Heartbeat))
+            if (
+                m.Term < _term
+                && m.Kind is (MessageKind.AppendEntries or MessageKind.InstallSnapshot or MessageKind.Heartbeat)
+            )
             {
                 // The sender is a deposed leader. Report our term despite the old incarnation, or it would keep leading
                 // the others while this node, in its higher term, stayed without a leader forever.
@@ -356,12 +371,14 @@ public sealed partial class RaftCore
             }
             else if (m.Kind == MessageKind.AppendEntries)
             {
-                Send(Draft(MessageKind.AppendEntriesReply, m) with
-                {
-                    Reason = MessageReason.OtherIncarnation,
-                    Last = m.Previous.Index,
-                    Sequence = m.Sequence,
-                });
+                Send(
+                    Draft(MessageKind.AppendEntriesReply, m) with
+                    {
+                        Reason = MessageReason.OtherIncarnation,
+                        Last = m.Previous.Index,
+                        Sequence = m.Sequence,
+                    }
+                );
             }
             else if (m.Kind == MessageKind.Heartbeat)
             {
@@ -393,8 +410,12 @@ public sealed partial class RaftCore
             return OnTermBehind(m);
         }
 
-        bool isFromLeader = m.Kind is MessageKind.AppendEntries or MessageKind.Heartbeat
-            or MessageKind.InstallSnapshot or MessageKind.TimeoutNow;
+        bool isFromLeader =
+            m.Kind
+            is MessageKind.AppendEntries
+                or MessageKind.Heartbeat
+                or MessageKind.InstallSnapshot
+                or MessageKind.TimeoutNow;
         if (m.Term > _term)
         {
             // Trust leaders and candidates, which may have become members through entries that we lack. We send no
@@ -406,8 +427,11 @@ public sealed partial class RaftCore
 
             // Any message with a higher term makes us step down (thesis §3.3). From a rejection we adopt only the term:
             // the sender's vote has no bearing on ours.
-            if (_candidate is { } candidate && m.Sequence == candidate.Campaign
-                && m.Kind is MessageKind.PreVoteReply or MessageKind.RequestVoteReply)
+            if (
+                _candidate is { } candidate
+                && m.Sequence == candidate.Campaign
+                && m.Kind is MessageKind.PreVoteReply or MessageKind.RequestVoteReply
+            )
             {
                 RecordVote(candidate, m);
             }
@@ -438,19 +462,27 @@ public sealed partial class RaftCore
         switch (m.Kind)
         {
             case MessageKind.AppendEntries or MessageKind.InstallSnapshot:
-                Send(Draft(MessageKind.AppendEntriesReply, m) with
-                {
-                    Reason = MessageReason.TermBehind,
-                    Last = m.Previous.Index,
-                    Sequence = m.Sequence,
-                });
+                Send(
+                    Draft(MessageKind.AppendEntriesReply, m) with
+                    {
+                        Reason = MessageReason.TermBehind,
+                        Last = m.Previous.Index,
+                        Sequence = m.Sequence,
+                    }
+                );
                 return StepOutcome.Accepted;
             case MessageKind.Heartbeat:
                 Send(Draft(MessageKind.HeartbeatReply, m) with { Reason = MessageReason.TermBehind });
                 return StepOutcome.Accepted;
             case MessageKind.ReadIndex:
                 // The sender has an old term. It learns the new one from its leader, not from a read reply.
-                Send(Draft(MessageKind.ReadIndexReply, m) with { Reason = MessageReason.NotLeader, Sequence = m.Sequence });
+                Send(
+                    Draft(MessageKind.ReadIndexReply, m) with
+                    {
+                        Reason = MessageReason.NotLeader,
+                        Sequence = m.Sequence,
+                    }
+                );
                 return StepOutcome.Accepted;
             default:
                 return StepOutcome.Stale;

@@ -113,12 +113,16 @@ public sealed record RaftStatus
         {
             text.Append(
                 " It has lost its log: it counts for no write and no read until it has the log again and enough other voters have answered it. "
-                + "If this lasts, bring back the voters that are missing.");
+                    + "If this lasts, bring back the voters that are missing."
+            );
         }
 
         if (DiskOwesFor > TimeSpan.Zero)
         {
-            text.Append(CultureInfo.InvariantCulture, $" Its disk has owed an answer for {DiskOwesFor.TotalMilliseconds:0} ms.");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $" Its disk has owed an answer for {DiskOwesFor.TotalMilliseconds:0} ms."
+            );
         }
 
         if (TransferTarget is { } target)
@@ -135,7 +139,10 @@ public sealed record RaftStatus
         // message.
         if (IsMembershipChanging && (Leader == Node || Membership.IsJoint))
         {
-            text.Append(CultureInfo.InvariantCulture, $" A change of members is in progress since index {MembershipIndex}.");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $" A change of members is in progress since index {MembershipIndex}."
+            );
         }
 
         if (CopyShortage is { } shortage)
@@ -145,32 +152,43 @@ public sealed record RaftStatus
 
         foreach (RefusalCount refusal in Refusals)
         {
-            if (refusal.LastAgo <= RefusalsRecent && refusal.Reason is not (StepOutcome.Stale or StepOutcome.OtherIncarnation))
+            if (
+                refusal.LastAgo <= RefusalsRecent
+                && refusal.Reason is not (StepOutcome.Stale or StepOutcome.OtherIncarnation)
+            )
             {
                 text.Append(
                     CultureInfo.InvariantCulture,
-                    $" {refusal.Count} messages were refused as {refusal.Reason}, the last from {refusal.LastFrom}.");
+                    $" {refusal.Count} messages were refused as {refusal.Reason}, the last from {refusal.LastFrom}."
+                );
             }
         }
 
         return text.ToString();
     }
 
-    private string DescribeLeader() => WhyNoLeader switch
-    {
-        Leaderlessness.None when Leader == Node => $"leads {Term}.",
-        Leaderlessness.None => $"follows {Leader} in {Term}.",
-        Leaderlessness.Stopped => "has stopped after a storage failure. Replace its disk or its log, then start it again.",
-        Leaderlessness.NoMembership => "belongs to no cluster yet. Found one with it, or add it to one.",
-        Leaderlessness.CannotLead => "hears no leader and can't lead itself: it is no voter that stores payloads.",
-        Leaderlessness.Removed => "was removed by a change of members, and stands no more. Stop it; its directory can be deleted.",
-        Leaderlessness.AwaitingGap => "was recovered from a lost quorum. It leads as soon as it has written a snapshot.",
-        Leaderlessness.Repairing => "lost entries that it may have acknowledged and waits for a leader to send them again.",
-        Leaderlessness.DiskStalled => "hears no leader and doesn't stand, because its disk doesn't answer, or has no room for what is confirmed.",
-        Leaderlessness.WaitingForTimeout => $"has heard no leader in {Term} and will stand when its election timeout is over.",
-        Leaderlessness.WaitingForVotes => $"stands for {LastCampaign?.Term}; {DescribeCampaign()}",
-        _ => $"stood for {LastCampaign?.Term} and was refused; {DescribeCampaign()}",
-    };
+    private string DescribeLeader() =>
+        WhyNoLeader switch
+        {
+            Leaderlessness.None when Leader == Node => $"leads {Term}.",
+            Leaderlessness.None => $"follows {Leader} in {Term}.",
+            Leaderlessness.Stopped =>
+                "has stopped after a storage failure. Replace its disk or its log, then start it again.",
+            Leaderlessness.NoMembership => "belongs to no cluster yet. Found one with it, or add it to one.",
+            Leaderlessness.CannotLead => "hears no leader and can't lead itself: it is no voter that stores payloads.",
+            Leaderlessness.Removed =>
+                "was removed by a change of members, and stands no more. Stop it; its directory can be deleted.",
+            Leaderlessness.AwaitingGap =>
+                "was recovered from a lost quorum. It leads as soon as it has written a snapshot.",
+            Leaderlessness.Repairing =>
+                "lost entries that it may have acknowledged and waits for a leader to send them again.",
+            Leaderlessness.DiskStalled =>
+                "hears no leader and doesn't stand, because its disk doesn't answer, or has no room for what is confirmed.",
+            Leaderlessness.WaitingForTimeout =>
+                $"has heard no leader in {Term} and will stand when its election timeout is over.",
+            Leaderlessness.WaitingForVotes => $"stands for {LastCampaign?.Term}; {DescribeCampaign()}",
+            _ => $"stood for {LastCampaign?.Term} and was refused; {DescribeCampaign()}",
+        };
 
     private string DescribeCampaign()
     {
@@ -180,9 +198,13 @@ public sealed record RaftStatus
         }
 
         return string.Join(
-            ", ",
-            campaign.Answers.Select(answer => answer.Reason == MessageReason.None ? $"{answer.Voter} granted" : $"{answer.Voter} refused ({answer.Reason})"))
-            + ".";
+                ", ",
+                campaign.Answers.Select(answer =>
+                    answer.Reason == MessageReason.None
+                        ? $"{answer.Voter} granted"
+                        : $"{answer.Voter} refused ({answer.Reason})"
+                )
+            ) + ".";
     }
 
     private static void AppendMember(StringBuilder text, MemberStatus member)
@@ -190,12 +212,18 @@ public sealed record RaftStatus
         NodeId id = member.Member.Id;
         string? trouble = member.State switch
         {
-            ProgressState.Suspect => "no longer holds what it had acknowledged: its disk was put back or lied. Remove it and add it empty.",
-            ProgressState.Unfit when member.Member.IsWitness => "was no witness before: remove it, and give it a new id and an empty disk.",
-            ProgressState.Unfit => "was a witness, so its log has no payloads: remove it, and give it a new id and an empty disk.",
-            _ when member.IsSilent => $"hasn't answered for {member.SilentFor.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms.",
-            ProgressState.Snapshot => $"is fetching the snapshot {member.SnapshotOffered} ({member.SnapshotBytes} bytes so far).",
-            _ when member.IsTooSlow => $"doesn't catch up: {member.Lag} entries behind after {CatchUp.RoundsMax} rounds.",
+            ProgressState.Suspect =>
+                "no longer holds what it had acknowledged: its disk was put back or lied. Remove it and add it empty.",
+            ProgressState.Unfit when member.Member.IsWitness =>
+                "was no witness before: remove it, and give it a new id and an empty disk.",
+            ProgressState.Unfit =>
+                "was a witness, so its log has no payloads: remove it, and give it a new id and an empty disk.",
+            _ when member.IsSilent =>
+                $"hasn't answered for {member.SilentFor.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms.",
+            ProgressState.Snapshot =>
+                $"is fetching the snapshot {member.SnapshotOffered} ({member.SnapshotBytes} bytes so far).",
+            _ when member.IsTooSlow =>
+                $"doesn't catch up: {member.Lag} entries behind after {CatchUp.RoundsMax} rounds.",
             ProgressState.Probe when member.Incarnation == Incarnation.Unknown => "has not answered in this term.",
             ProgressState.Probe => $"is being asked where its log agrees ({member.Lag} entries behind).",
             _ => null,

@@ -31,9 +31,7 @@ public sealed class Ready
     private Batch<ReadResult> _reads = new();
     private Batch<OwnEntry> _ownEntries = new();
 
-    internal Ready()
-    {
-    }
+    internal Ready() { }
 
     /// <summary>The persist request to execute, or null.</summary>
     public PersistOrder? Persist { get; internal set; }
@@ -91,8 +89,15 @@ public sealed class Ready
 
     /// <summary>Whether there is nothing to do.</summary>
     public bool IsEmpty =>
-        Persist is null && _messages.Count == 0 && !IsCommitAdvanced && _reads.Count == 0 && !IsLeadershipChanged
-        && MembershipChange is null && Transfer is null && SnapshotToReceive is null && SnapshotToAbandon is null;
+        Persist is null
+        && _messages.Count == 0
+        && !IsCommitAdvanced
+        && _reads.Count == 0
+        && !IsLeadershipChanged
+        && MembershipChange is null
+        && Transfer is null
+        && SnapshotToReceive is null
+        && SnapshotToAbandon is null;
 
     internal Batch<TermRun> Runs { get; } = new();
 

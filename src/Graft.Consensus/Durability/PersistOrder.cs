@@ -22,7 +22,8 @@ public readonly record struct PersistOrder(
     bool ResetLog,
     LogIndex? TruncateAfter,
     LogIndex First,
-    EntryId Last)
+    EntryId Last
+)
 {
     /// <summary>Whether there are entries to append.</summary>
     public bool HasEntries => First <= Last.Index;

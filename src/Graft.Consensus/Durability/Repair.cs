@@ -63,7 +63,10 @@ internal sealed class Repair(LostEntries lost, NodeId self, Instant settledAt)
     internal bool IsDone(EntryId durableLast, EntryId committed, Membership members, Term term, Instant now) =>
         lost.HighestAcknowledged is { } floor
             ? durableLast.IsAtLeastAsUpToDateAs(floor)
-            : _heardIn == term && _commitHeard <= committed.Index && committed.Term == term && IsTermConfirmed(members)
+            : _heardIn == term
+                && _commitHeard <= committed.Index
+                && committed.Term == term
+                && IsTermConfirmed(members)
                 && (now >= settledAt || HaveAllReplied(members));
 
     // Whether the voters that replied intersect every majority. In a joint configuration only the new voters count:

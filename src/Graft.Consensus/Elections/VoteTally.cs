@@ -33,7 +33,9 @@ internal sealed class VoteTally
         Invariant.Check(membership.IncomingVoters.Length > 0);
         JointQuorum quorum = membership.Quorum;
         QuorumOutcome incoming = Half(membership.IncomingVoters, quorum.Incoming);
-        QuorumOutcome outgoing = Planted.VoteCountsIncomingOnly ? QuorumOutcome.Won : Half(membership.OutgoingVoters, quorum.Outgoing);
+        QuorumOutcome outgoing = Planted.VoteCountsIncomingOnly
+            ? QuorumOutcome.Won
+            : Half(membership.OutgoingVoters, quorum.Outgoing);
         return JointQuorum.Both(incoming, outgoing);
     }
 

@@ -113,12 +113,20 @@ public sealed class ClusterInvariants
 
     private void CheckCommitted(RaftCore core, LogIndex from)
     {
-        for (LogIndex index = LogIndex.Max(from.Next, core.Log.Base.Index); index <= core.CommitIndex; index = index.Next)
+        for (
+            LogIndex index = LogIndex.Max(from.Next, core.Log.Base.Index);
+            index <= core.CommitIndex;
+            index = index.Next
+        )
         {
             Term term = core.Log.TermAt(index);
             if (index.Value < (ulong)_committed.Count)
             {
-                Invariant.Check(_committed[(int)index.Value] == term, (core.Id, index, term), _committed[(int)index.Value]);
+                Invariant.Check(
+                    _committed[(int)index.Value] == term,
+                    (core.Id, index, term),
+                    _committed[(int)index.Value]
+                );
                 continue;
             }
 
@@ -153,7 +161,9 @@ public sealed class ClusterInvariants
         }
 
         // Entries up to the last one seen are unchanged, unless a truncation removed it.
-        LogIndex from = core.Log.Contains(seen.Last) ? seen.Last.Index.Next : LogIndex.Max(core.CommitIndex, core.Log.Base.Index).Next;
+        LogIndex from = core.Log.Contains(seen.Last)
+            ? seen.Last.Index.Next
+            : LogIndex.Max(core.CommitIndex, core.Log.Base.Index).Next;
         if (from <= core.Log.Base.Index)
         {
             from = core.Log.Base.Index.Next;

@@ -19,8 +19,7 @@ public readonly record struct EntryId(Term Term, LogIndex Index)
     /// Compares the last terms, then the indexes, which gives a total order. If both had to be at least as large, two
     /// nodes could each reject the other and no election would succeed.
     /// </remarks>
-    public bool IsAtLeastAsUpToDateAs(EntryId other) =>
-        Term == other.Term ? Index >= other.Index : Term > other.Term;
+    public bool IsAtLeastAsUpToDateAs(EntryId other) => Term == other.Term ? Index >= other.Index : Term > other.Term;
 
     public override string ToString() => $"{Index}@{Term}";
 }

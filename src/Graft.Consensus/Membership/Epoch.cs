@@ -28,8 +28,8 @@ public readonly record struct Epoch(ulong Value)
     /// Whether a cluster of this epoch must reject a node of epoch <paramref name="other"/>, because that epoch is
     /// earlier or belongs to a different recovery.
     /// </summary>
-    public bool Excludes(Epoch other) =>
-        this != None && other != None && this != other && other.Number <= Number;
+    public bool Excludes(Epoch other) => this != None && other != None && this != other && other.Number <= Number;
 
-    public override string ToString() => Value == 0 ? "none" : string.Create(CultureInfo.InvariantCulture, $"{Number}-{Value & uint.MaxValue:x8}");
+    public override string ToString() =>
+        Value == 0 ? "none" : string.Create(CultureInfo.InvariantCulture, $"{Number}-{Value & uint.MaxValue:x8}");
 }

@@ -34,7 +34,9 @@ public sealed class Membership : IEquatable<Membership>
         }
 
         _members = members;
-        _incoming = Array.ConvertAll(Array.FindAll(members, member => member.Role == MemberRole.Voter), member => member.Id);
+        _incoming = Array.ConvertAll(Array.FindAll(members, member => member.Role == MemberRole.Voter), member =>
+            member.Id
+        );
         _outgoing = Array.ConvertAll(Array.FindAll(members, member => member.VotesInOutgoing), member => member.Id);
     }
 
@@ -96,7 +98,10 @@ public sealed class Membership : IEquatable<Membership>
 
             if (sorted[i] is { Role: MemberRole.Leaving, VotesInOutgoing: false })
             {
-                throw new ArgumentException($"{sorted[i].Id} is leaving but has no vote in the outgoing half.", nameof(members));
+                throw new ArgumentException(
+                    $"{sorted[i].Id} is leaving but has no vote in the outgoing half.",
+                    nameof(members)
+                );
             }
         }
 
@@ -157,11 +162,17 @@ public sealed class Membership : IEquatable<Membership>
     {
         Invariant.Check(IsJoint);
         return new Membership(
-            [.. _members.Where(member => member.Role != MemberRole.Leaving).Select(member => member with { VotesInOutgoing = false })],
-            Epoch);
+            [
+                .. _members
+                    .Where(member => member.Role != MemberRole.Leaving)
+                    .Select(member => member with { VotesInOutgoing = false }),
+            ],
+            Epoch
+        );
     }
 
-    public bool Equals(Membership? other) => other is not null && Epoch == other.Epoch && _members.AsSpan().SequenceEqual(other._members);
+    public bool Equals(Membership? other) =>
+        other is not null && Epoch == other.Epoch && _members.AsSpan().SequenceEqual(other._members);
 
     public override bool Equals(object? obj) => Equals(obj as Membership);
 
@@ -230,7 +241,10 @@ public sealed class Membership : IEquatable<Membership>
     private MembershipRefusal Conclude(SortedDictionary<NodeId, Member> members, out Membership next)
     {
         next = this;
-        NodeId[] voters = [.. members.Values.Where(member => member.Role == MemberRole.Voter).Select(member => member.Id)];
+        NodeId[] voters =
+        [
+            .. members.Values.Where(member => member.Role == MemberRole.Voter).Select(member => member.Id),
+        ];
         int witnesses = members.Values.Count(member => member.Role == MemberRole.Voter && member.IsWitness);
         if (voters.Length - witnesses == 0)
         {
@@ -241,8 +255,10 @@ public sealed class Membership : IEquatable<Membership>
         // would silently wait forever.
         int joining = members.Values.Count(member => member.Role == MemberRole.Joining);
         int joiningWitnesses = members.Values.Count(member => member.Role == MemberRole.Joining && member.IsWitness);
-        if (witnesses >= new MajorityQuorum(voters.Length).Size
-            || witnesses + joiningWitnesses >= new MajorityQuorum(voters.Length + joining).Size)
+        if (
+            witnesses >= new MajorityQuorum(voters.Length).Size
+            || witnesses + joiningWitnesses >= new MajorityQuorum(voters.Length + joining).Size
+        )
         {
             return MembershipRefusal.TooManyWitnesses;
         }
@@ -254,7 +270,10 @@ public sealed class Membership : IEquatable<Membership>
             {
                 bool stays = members.TryGetValue(id, out Member member);
                 members[id] = stays
-                    ? member with { VotesInOutgoing = true }
+                    ? member with
+                    {
+                        VotesInOutgoing = true,
+                    }
                     : new Member(id, MemberRole.Leaving, VotesInOutgoing: true, Find(id)!.Value.IsWitness);
             }
         }

@@ -64,7 +64,10 @@ public static class MembershipCodec
         int size = GetSize(membership);
         if (destination.Length < size)
         {
-            throw new ArgumentException($"{destination.Length} bytes are too few; {size} are needed.", nameof(destination));
+            throw new ArgumentException(
+                $"{destination.Length} bytes are too few; {size} are needed.",
+                nameof(destination)
+            );
         }
 
         destination[0] = HasEpoch(membership) ? VersionWithEpoch : Version;
@@ -101,7 +104,10 @@ public static class MembershipCodec
 
         if (source[0] is not (Version or VersionWithEpoch))
         {
-            return Fail(out error, $"The membership has encoding version {source[0]}; this program knows up to {VersionWithEpoch}.");
+            return Fail(
+                out error,
+                $"The membership has encoding version {source[0]}; this program knows up to {VersionWithEpoch}."
+            );
         }
 
         int head = HeaderBytes + (source[0] == VersionWithEpoch ? EpochBytes : 0);
@@ -117,7 +123,10 @@ public static class MembershipCodec
             return Fail(out error, $"{count} members take {head + (count * MemberBytes)} bytes, not {source.Length}.");
         }
 
-        Epoch epoch = source[0] == VersionWithEpoch ? new Epoch(BinaryPrimitives.ReadUInt64LittleEndian(source[HeaderBytes..])) : Epoch.First;
+        Epoch epoch =
+            source[0] == VersionWithEpoch
+                ? new Epoch(BinaryPrimitives.ReadUInt64LittleEndian(source[HeaderBytes..]))
+                : Epoch.First;
         if (source[0] == VersionWithEpoch && (epoch.Number <= 1 || count == 0))
         {
             return Fail(out error, $"The membership names epoch {epoch}, which has another encoding or none.");
@@ -158,22 +167,29 @@ public static class MembershipCodec
             return Fail(out error, $"{id} has unknown flags: {flags.ToString("x2", CultureInfo.InvariantCulture)}.");
         }
 
-        member = new Member(id, role, VotesInOutgoing: (flags & OutgoingFlag) != 0, IsWitness: (flags & WitnessFlag) != 0);
+        member = new Member(
+            id,
+            role,
+            VotesInOutgoing: (flags & OutgoingFlag) != 0,
+            IsWitness: (flags & WitnessFlag) != 0
+        );
         error = "";
-        return role != MemberRole.Leaving || member.VotesInOutgoing
+        return role != MemberRole.Leaving
+            || member.VotesInOutgoing
             || Fail(out error, $"{id} is leaving but has no vote in the outgoing half.");
     }
 
     // The epoch is implicit for an empty configuration and for a cluster that was never recovered.
     private static bool HasEpoch(Membership membership) => membership.Epoch.Number > 1;
 
-    private static byte NumberOf(MemberRole role) => role switch
-    {
-        MemberRole.Voter => 0,
-        MemberRole.Learner => 1,
-        MemberRole.Joining => 2,
-        MemberRole.Leaving => 3,
-    };
+    private static byte NumberOf(MemberRole role) =>
+        role switch
+        {
+            MemberRole.Voter => 0,
+            MemberRole.Learner => 1,
+            MemberRole.Joining => 2,
+            MemberRole.Leaving => 3,
+        };
 
     private static bool TryReadRole(byte number, out MemberRole role)
     {

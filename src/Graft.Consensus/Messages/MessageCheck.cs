@@ -9,7 +9,8 @@ internal static class MessageCheck
 {
     internal static bool IsWellFormed(in Message m, ulong numberLimit, ulong entriesLimit) =>
         m.FromIncarnation != Incarnation.Unknown
-        && m.Term.Value is > 0 && m.Term.Value < numberLimit
+        && m.Term.Value is > 0
+        && m.Term.Value < numberLimit
         && m.Entry.Term.Value < numberLimit
         && m.Entry.Index.Value < numberLimit
         && m.Last.Value < numberLimit
@@ -20,22 +21,24 @@ internal static class MessageCheck
         && (m.Membership is null || m.Kind == MessageKind.AppendEntries)
         && IsKindWellFormed(m, entriesLimit);
 
-    private static bool IsKindWellFormed(in Message m, ulong entriesLimit) => m.Kind switch
-    {
-        // A candidate's log can't contain entries of the term that it is campaigning for.
-        MessageKind.PreVote or MessageKind.RequestVote => m.LastEntry.Term < m.Term && IsValidPosition(m.LastEntry),
-        MessageKind.AppendEntries =>
-            IsValidPosition(m.Previous) && m.Previous.Term <= m.Term && IsRange(m, entriesLimit),
-        MessageKind.AppendEntriesReply => m.IsGranted || (IsValidPosition(m.Hint) && m.Hint.Index <= m.Last),
-        MessageKind.InstallSnapshot => IsSnapshot(m.Snapshot!, m),
-        MessageKind.InstallSnapshotReply => IsValidPosition(m.Entry),
+    private static bool IsKindWellFormed(in Message m, ulong entriesLimit) =>
+        m.Kind switch
+        {
+            // A candidate's log can't contain entries of the term that it is campaigning for.
+            MessageKind.PreVote or MessageKind.RequestVote => m.LastEntry.Term < m.Term && IsValidPosition(m.LastEntry),
+            MessageKind.AppendEntries => IsValidPosition(m.Previous)
+                && m.Previous.Term <= m.Term
+                && IsRange(m, entriesLimit),
+            MessageKind.AppendEntriesReply => m.IsGranted || (IsValidPosition(m.Hint) && m.Hint.Index <= m.Last),
+            MessageKind.InstallSnapshot => IsSnapshot(m.Snapshot!, m),
+            MessageKind.InstallSnapshotReply => IsValidPosition(m.Entry),
 
-        // Reads that haven't been sent to the leader yet have batch number zero, so a reply with sequence zero would
-        // match them.
-        MessageKind.ReadIndex or MessageKind.ReadIndexReply => m.Sequence > 0,
-        MessageKind.None => false,
-        _ => m.Kind < MessageKind.ReadIndex,
-    };
+            // Reads that haven't been sent to the leader yet have batch number zero, so a reply with sequence zero would
+            // match them.
+            MessageKind.ReadIndex or MessageKind.ReadIndexReply => m.Sequence > 0,
+            MessageKind.None => false,
+            _ => m.Kind < MessageKind.ReadIndex,
+        };
 
     private static bool IsRange(in Message m, ulong entriesLimit)
     {
@@ -46,7 +49,9 @@ internal static class MessageCheck
 
         return m.EntryCount == 0
             ? m.Membership is null
-            : m.EntriesTerm >= m.Previous.Term && m.EntriesTerm <= m.Term && m.EntriesTerm > Term.Zero
+            : m.EntriesTerm >= m.Previous.Term
+                && m.EntriesTerm <= m.Term
+                && m.EntriesTerm > Term.Zero
                 && (m.Membership is null || IsValidMembership(m.Membership));
     }
 

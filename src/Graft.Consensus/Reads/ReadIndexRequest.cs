@@ -18,4 +18,5 @@ internal readonly record struct ReadIndexRequest(
     ReadLevel Level,
     Instant Deadline,
     ulong Stamp,
-    LogIndex Index);
+    LogIndex Index
+);

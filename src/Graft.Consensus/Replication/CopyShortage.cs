@@ -23,9 +23,14 @@ public readonly record struct CopyShortage(LogIndex Above, int Copies, int Wante
     {
         (string name, string holders, string failure) = IsSingleCopy
             ? ("Single copy", "one voter", "If that one fails, nobody can lead until it's back")
-            : ("Too few copies", string.Create(CultureInfo.InvariantCulture, $"{Copies} voters"), "If those fail, nobody can lead until one of them is back");
+            : (
+                "Too few copies",
+                string.Create(CultureInfo.InvariantCulture, $"{Copies} voters"),
+                "If those fail, nobody can lead until one of them is back"
+            );
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{name}: the entries above {Above} are stored in full on {holders} only, and not on {Wanted}, because a witness has taken the place of a member that was gone. {failure}; without its disk, these entries are lost. Bring the missing member back, or add another.");
+            $"{name}: the entries above {Above} are stored in full on {holders} only, and not on {Wanted}, because a witness has taken the place of a member that was gone. {failure}; without its disk, these entries are lost. Bring the missing member back, or add another."
+        );
     }
 }

@@ -22,7 +22,8 @@ internal sealed class FollowerLagTracker
     internal bool IsKeepingUp(Instant now, TimeSpan electionTimeout) => !_isTooSlow && now - _since < electionTimeout;
 
     /// <summary>Starts a new round, assuming that the voter kept up until the given time.</summary>
-    internal void Begin(LogIndex last, Instant since) => (_target, _since, _isTooSlow, _isExcused) = (last, since, false, false);
+    internal void Begin(LogIndex last, Instant since) =>
+        (_target, _since, _isTooSlow, _isExcused) = (last, since, false, false);
 
     /// <summary>Records a reply from the voter.</summary>
     internal void OnReply(LogIndex match, LogIndex last, Instant now, TimeSpan electionTimeout)

@@ -6,7 +6,10 @@ internal sealed class LeaderState
     internal LeaderState(RaftOptions options, LogIndex lastBefore, Instant now)
     {
         FirstIndex = lastBefore.Next;
-        Sizes = new RecentSizes((int)System.Numerics.BitOperations.RoundUpToPowerOf2((uint)Math.Max(16, options.UncommittedEntriesMax + 1)), lastBefore);
+        Sizes = new RecentSizes(
+            (int)System.Numerics.BitOperations.RoundUpToPowerOf2((uint)Math.Max(16, options.UncommittedEntriesMax + 1)),
+            lastBefore
+        );
         Rounds = new Rounds { Horizon = options.ElectionTimeout };
         HeartbeatAt = now;
         BusyAt = now;

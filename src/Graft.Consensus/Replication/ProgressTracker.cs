@@ -14,7 +14,8 @@ internal sealed class ProgressTracker
     internal bool HasWitness { get; private set; }
 
     /// <summary>The voters that store full entries, for each half.</summary>
-    internal (DataReplicaSet Incoming, DataReplicaSet Outgoing) Copies { get; private set; } = (DataReplicaSet.None, DataReplicaSet.None);
+    internal (DataReplicaSet Incoming, DataReplicaSet Outgoing) Copies { get; private set; } =
+        (DataReplicaSet.None, DataReplicaSet.None);
 
     internal Progress? Find(NodeId id)
     {
@@ -48,7 +49,10 @@ internal sealed class ProgressTracker
         _incoming = Slots(membership.IncomingVoters);
         _outgoing = Slots(membership.OutgoingVoters);
         _quorum = membership.Quorum;
-        Copies = (new DataReplicaSet(Array.ConvertAll(_incoming, slot => next[slot])), new DataReplicaSet(Array.ConvertAll(_outgoing, slot => next[slot])));
+        Copies = (
+            new DataReplicaSet(Array.ConvertAll(_incoming, slot => next[slot])),
+            new DataReplicaSet(Array.ConvertAll(_outgoing, slot => next[slot]))
+        );
     }
 
     /// <summary>The highest index that a quorum has stored: voters only, of both halves (thesis §3.5, §4.3).</summary>

@@ -18,7 +18,9 @@ public static class GraftCacheExtensions
     /// <param name="configure">Configures the cache's size and read consistency.</param>
     /// <returns>The service collection, for chaining.</returns>
     public static IServiceCollection AddGraftDistributedCache(
-        this IServiceCollection services, Action<GraftCacheOptions>? configure = null)
+        this IServiceCollection services,
+        Action<GraftCacheOptions>? configure = null
+    )
     {
         ArgumentNullException.ThrowIfNull(services);
         services.AddCoordination();
@@ -28,7 +30,8 @@ public static class GraftCacheExtensions
             provider.GetRequiredService<GraftCoordination>(),
             provider.GetRequiredService<IOptions<GraftCacheOptions>>().Value,
             provider.GetRequiredService<ILogger<GraftCacheOptions>>(),
-            provider.GetService<IHostApplicationLifetime>()));
+            provider.GetService<IHostApplicationLifetime>()
+        ));
     }
 
     /// <summary>Opens the cache in an application that has no host, or is not a node.</summary>
@@ -36,10 +39,16 @@ public static class GraftCacheExtensions
     /// <param name="options">The cache's size and read consistency.</param>
     /// <returns>The cache. Dispose it to send the pending refreshes of sliding expirations.</returns>
     public static IBufferDistributedCache OpenCache(
-        this GraftCoordination coordination, GraftCacheOptions? options = null)
+        this GraftCoordination coordination,
+        GraftCacheOptions? options = null
+    )
     {
         ArgumentNullException.ThrowIfNull(coordination);
         return new GraftDistributedCache(
-            coordination, options ?? new GraftCacheOptions(), NullLogger.Instance, lifetime: null);
+            coordination,
+            options ?? new GraftCacheOptions(),
+            NullLogger.Instance,
+            lifetime: null
+        );
     }
 }

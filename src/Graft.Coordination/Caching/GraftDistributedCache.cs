@@ -27,7 +27,11 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
     /// cache.
     /// </param>
     internal GraftDistributedCache(
-        GraftCoordination coordination, GraftCacheOptions options, ILogger logger, IHostApplicationLifetime? lifetime)
+        GraftCoordination coordination,
+        GraftCacheOptions options,
+        ILogger logger,
+        IHostApplicationLifetime? lifetime
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(options.Name, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThan(options.SizeLimit, 1, nameof(options));
@@ -47,7 +51,10 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
         SyncOverAsync.Wait(() => TryGetAsync(key, destination, CancellationToken.None).AsTask());
 
     public async ValueTask<bool> TryGetAsync(
-        string key, IBufferWriter<byte> destination, CancellationToken token = default)
+        string key,
+        IBufferWriter<byte> destination,
+        CancellationToken token = default
+    )
     {
         ArgumentNullException.ThrowIfNull(destination);
         if (await FindAsync(key, token) is not { } record)
@@ -63,7 +70,11 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
         SyncOverAsync.Wait(() => SetAsync(key, value, options, CancellationToken.None));
 
     public Task SetAsync(
-        string key, byte[] value, DistributedCacheEntryOptions options, CancellationToken token = default)
+        string key,
+        byte[] value,
+        DistributedCacheEntryOptions options,
+        CancellationToken token = default
+    )
     {
         ArgumentNullException.ThrowIfNull(value);
         return WriteAsync(key, value, options, token);
@@ -76,8 +87,8 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
         string key,
         ReadOnlySequence<byte> value,
         DistributedCacheEntryOptions options,
-        CancellationToken token = default) =>
-        await WriteAsync(key, value.IsSingleSegment ? value.First : value.ToArray(), options, token);
+        CancellationToken token = default
+    ) => await WriteAsync(key, value.IsSingleSegment ? value.First : value.ToArray(), options, token);
 
     public void Refresh(string key) => SyncOverAsync.Wait(() => RefreshAsync(key, CancellationToken.None));
 
@@ -137,7 +148,11 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
     }
 
     private async Task WriteAsync(
-        string key, ReadOnlyMemory<byte> value, DistributedCacheEntryOptions options, CancellationToken token)
+        string key,
+        ReadOnlyMemory<byte> value,
+        DistributedCacheEntryOptions options,
+        CancellationToken token
+    )
     {
         Check(key);
         ArgumentNullException.ThrowIfNull(options);
@@ -145,14 +160,18 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
         {
 #pragma warning disable CA2208, MA0015 // Names the option, as Microsoft.Extensions.Caching.StackExchangeRedis does.
             throw new ArgumentOutOfRangeException(
-                nameof(options.AbsoluteExpiration), until, "The absolute expiration value must be in the future.");
+                nameof(options.AbsoluteExpiration),
+                until,
+                "The absolute expiration value must be in the future."
+            );
 #pragma warning restore CA2208, MA0015
         }
 
         var life = new EntryTtl(
             options.AbsoluteExpirationRelativeToNow?.Ticks ?? 0,
             options.AbsoluteExpirationRelativeToNow is null ? options.AbsoluteExpiration?.UtcTicks ?? 0 : 0,
-            options.SlidingExpiration?.Ticks ?? 0);
+            options.SlidingExpiration?.Ticks ?? 0
+        );
         var write = new MapWrite();
         write.Set(key, value.Span, life, null);
         await _store.WriteAsync(write, token);

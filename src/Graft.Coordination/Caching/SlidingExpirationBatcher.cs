@@ -29,8 +29,11 @@ internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
     {
         (_store, _logger, _begin) = (store, logger, store.Time.GetTimestamp());
         _timer = store.Time.CreateTimer(
-            static uses => ((SlidingExpirationBatcher)uses!).OnTimer(), this, Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan);
+            static uses => ((SlidingExpirationBatcher)uses!).OnTimer(),
+            this,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     private TimeSpan Now => _store.Time.GetElapsedTime(_begin);
@@ -138,7 +141,8 @@ internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
             {
                 await _store.RefreshAsync(
                     [.. left.Take(MapRefresh.KeysMax).Select(row => (row.Key, now - row.Value.At))],
-                    cancellation);
+                    cancellation
+                );
             }
             catch (Exception failure) when (failure is GraftException or OperationCanceledException)
             {
@@ -168,7 +172,8 @@ internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
         [LoggerMessage(
             1504,
             LogLevel.Warning,
-            "The nodes couldn't be told that {Count} cached entries were used, so these may go too early. {Reason}")]
+            "The nodes couldn't be told that {Count} cached entries were used, so these may go too early. {Reason}"
+        )]
         internal static partial void NotTold(ILogger logger, int count, string reason);
     }
 }

@@ -12,8 +12,11 @@ internal sealed class ClientCaller(GraftClient client) : ICoordinationCaller, IA
         client.WriteAsync(command, default, cancellation);
 
     public ValueTask<QueryResult> QueryAsync(
-        ReadOnlyMemory<byte> query, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellation) =>
-        client.QueryAsync(query, consistency, timeout, cancellation);
+        ReadOnlyMemory<byte> query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    ) => client.QueryAsync(query, consistency, timeout, cancellation);
 
     public ValueTask DisposeAsync() => client.DisposeAsync();
 }

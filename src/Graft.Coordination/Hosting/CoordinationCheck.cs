@@ -8,7 +8,11 @@ namespace Graft.Coordination;
 /// start</c>. Calls only wait in that case, because the nodes may be upgraded to host them later.
 /// </summary>
 internal sealed partial class CoordinationCheck(
-    GraftClient blocks, ClientOptions options, ClientSeams? seams, ILogger<GraftCoordination> logger)
+    GraftClient blocks,
+    ClientOptions options,
+    ClientSeams? seams,
+    ILogger<GraftCoordination> logger
+)
 {
     // Long enough for nodes that start at the same time as this application.
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
@@ -57,8 +61,9 @@ internal sealed partial class CoordinationCheck(
             2008,
             LogLevel.Warning,
             "The cluster at {Addresses} has no locks, dictionaries or schedules, so calls of them wait. "
-            + "AddGraftCoordination needs the address of a .NET program that calls AddGraft and AddGraftLocks, or "
-            + "another block. The nodes of graft start have none.")]
+                + "AddGraftCoordination needs the address of a .NET program that calls AddGraft and AddGraftLocks, or "
+                + "another block. The nodes of graft start have none."
+        )]
         internal static partial void NoBlocks(ILogger logger, string addresses);
     }
 }

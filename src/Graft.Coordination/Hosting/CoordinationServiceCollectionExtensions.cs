@@ -24,8 +24,10 @@ public static class CoordinationServiceCollectionExtensions
     /// <returns>The service collection, for chaining.</returns>
     /// <exception cref="ArgumentException">No address was given, or one is invalid.</exception>
     public static IServiceCollection AddGraftCoordination(
-        this IServiceCollection services, IEnumerable<string> addresses, Credential? credential = null) =>
-        services.AddGraftCoordination(GraftCoordination.OptionsOf(addresses, credential));
+        this IServiceCollection services,
+        IEnumerable<string> addresses,
+        Credential? credential = null
+    ) => services.AddGraftCoordination(GraftCoordination.OptionsOf(addresses, credential));
 
     /// <summary>
     /// Connects this host's coordination primitives to an external cluster, using full client options.
@@ -35,12 +37,18 @@ public static class CoordinationServiceCollectionExtensions
     /// <param name="seams">The client's environment, such as TLS, or null for the defaults.</param>
     /// <returns>The service collection, for chaining.</returns>
     public static IServiceCollection AddGraftCoordination(
-        this IServiceCollection services, ClientOptions options, ClientSeams? seams = null)
+        this IServiceCollection services,
+        ClientOptions options,
+        ClientSeams? seams = null
+    )
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(options);
-        return services.Replace(ServiceDescriptor.Singleton(
-            provider => GraftCoordination.Connect(options, seams, provider.GetService<ILogger<GraftCoordination>>())));
+        return services.Replace(
+            ServiceDescriptor.Singleton(provider =>
+                GraftCoordination.Connect(options, seams, provider.GetService<ILogger<GraftCoordination>>())
+            )
+        );
     }
 
     /// <summary>
@@ -63,9 +71,11 @@ public static class CoordinationServiceCollectionExtensions
 
     private static GraftCoordination Find(IServiceProvider provider)
     {
-        HostedNode node = provider.GetService<HostedNode>() ?? throw new InvalidOperationException(
-            "Graft has no cluster to use here. Call AddGraft(section) if this program is a node, and "
-            + "AddGraftCoordination(addresses) if it isn't.");
+        HostedNode node = provider.GetService<HostedNode>()
+            ?? throw new InvalidOperationException(
+                "Graft has no cluster to use here. Call AddGraft(section) if this program is a node, and "
+                    + "AddGraftCoordination(addresses) if it isn't."
+            );
         return new GraftCoordination(node.StartedAsync, node.UntilUpAsync, SuspendAwareTime.Instance);
     }
 }

@@ -56,7 +56,11 @@ internal sealed class ExpiryService(GraftGroup group, TimeProvider time)
             {
                 CoordinationMachine? found = null;
                 await group.VisitAsync(
-                    machine => found = (CoordinationMachine)machine, ReadConsistency.Local, default, ended);
+                    machine => found = (CoordinationMachine)machine,
+                    ReadConsistency.Local,
+                    default,
+                    ended
+                );
                 return found!;
             }
             catch (GraftException late) when (late is ReadFailedException or OverloadedException)
@@ -68,14 +72,17 @@ internal sealed class ExpiryService(GraftGroup group, TimeProvider time)
         }
     }
 
-    private async Task KeepTimeAsync(
-        CoordinationMachine machine, CancellationToken leading, CancellationToken ended)
+    private async Task KeepTimeAsync(CoordinationMachine machine, CancellationToken leading, CancellationToken ended)
     {
         var signal = new AsyncSignal();
         await using CancellationTokenRegistration onLost = leading.Register(signal.Set);
         await using CancellationTokenRegistration onEnd = ended.Register(signal.Set);
         await using ITimer timer = time.CreateTimer(
-            static woken => ((AsyncSignal)woken!).Set(), signal, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            static woken => ((AsyncSignal)woken!).Set(),
+            signal,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
         machine.Listen(signal.Set);
         try
         {
@@ -121,6 +128,8 @@ internal sealed class ExpiryService(GraftGroup group, TimeProvider time)
 
         // If most nodes' clocks are behind ours, so is log time, and writing more entries won't help.
         TimeSpan early = deadline - machine.Time;
-        return early < PauseMin ? PauseMin : early < EarlyMax ? early : EarlyMax;
+        return early < PauseMin ? PauseMin
+            : early < EarlyMax ? early
+            : EarlyMax;
     }
 }

@@ -42,8 +42,10 @@ public sealed class GraftCoordination : IAsyncDisposable
     /// <param name="untilUp">Waits for the node on behalf of one call.</param>
     /// <param name="time">The clock for timeouts and leases.</param>
     internal GraftCoordination(
-        Func<CancellationToken, Task<GraftNode>> started, Func<CancellationToken, ValueTask<GraftNode>> untilUp,
-        TimeProvider time)
+        Func<CancellationToken, Task<GraftNode>> started,
+        Func<CancellationToken, ValueTask<GraftNode>> untilUp,
+        TimeProvider time
+    )
     {
         Time = time;
         Member = new MemberCaller(untilUp);
@@ -103,7 +105,10 @@ public sealed class GraftCoordination : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(node);
         var coordination = new GraftCoordination(
-            _ => Task.FromResult(node), _ => ValueTask.FromResult(node), time ?? SuspendAwareTime.Instance);
+            _ => Task.FromResult(node),
+            _ => ValueTask.FromResult(node),
+            time ?? SuspendAwareTime.Instance
+        );
         coordination.Begin();
         return coordination;
     }
@@ -123,7 +128,10 @@ public sealed class GraftCoordination : IAsyncDisposable
     /// Connects on behalf of a host, and logs a warning if the cluster doesn't host the coordination primitives.
     /// </summary>
     internal static GraftCoordination Connect(
-        ClientOptions options, ClientSeams? seams, ILogger<GraftCoordination>? logger)
+        ClientOptions options,
+        ClientSeams? seams,
+        ILogger<GraftCoordination>? logger
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         TimeProvider time = seams?.Time ?? SuspendAwareTime.Instance;

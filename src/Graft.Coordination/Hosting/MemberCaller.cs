@@ -21,8 +21,11 @@ internal sealed class MemberCaller(Func<CancellationToken, ValueTask<GraftNode>>
         await (await FindAsync(cancellation)).WriteAsync(command, default, cancellation);
 
     public async ValueTask<QueryResult> QueryAsync(
-        ReadOnlyMemory<byte> query, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellation) =>
-        await (await FindAsync(cancellation)).QueryAsync(query, consistency, timeout, cancellation);
+        ReadOnlyMemory<byte> query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    ) => await (await FindAsync(cancellation)).QueryAsync(query, consistency, timeout, cancellation);
 
     /// <summary>Returns the group, for operations that only a member can perform.</summary>
     /// <exception cref="RejectedException">The node did not start in time, or will not start.</exception>

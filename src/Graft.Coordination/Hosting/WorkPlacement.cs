@@ -172,8 +172,10 @@ internal sealed class WorkPlacement(MemberCaller member, TimeProvider time)
         }
     }
 
-    private async Task<HashSet<string>> ReadWorkAsync(NodeId node, CancellationToken ended) => Read(
-        (await member.QueryAsync(MapQueries.Get(Map, NameOf(node)), ReadConsistency.Local, default, ended)).Answer);
+    private async Task<HashSet<string>> ReadWorkAsync(NodeId node, CancellationToken ended) =>
+        Read(
+            (await member.QueryAsync(MapQueries.Get(Map, NameOf(node)), ReadConsistency.Local, default, ended)).Answer
+        );
 
     private static string NameOf(NodeId node) => node.Value.ToString(CultureInfo.InvariantCulture);
 }

@@ -10,7 +10,8 @@ namespace Graft.Coordination;
 /// </remarks>
 /// <typeparam name="T">The service type. <c>AddHostedService</c> uses it to detect duplicate registrations.</typeparam>
 internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination coordination, ILogger<T> logger)
-    : IHostedService, IDisposable
+    : IHostedService,
+        IDisposable
     where T : LeaderService
 {
     private const string LeadsNoMore = "This node doesn't lead any more, or stops.";
@@ -24,9 +25,11 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        MemberCaller member = coordination.Member ?? throw new InvalidOperationException(
-            $"{_name} runs where the cluster's leader is, and this program is no node: call AddGraft(section) in "
-            + "place of AddGraftCoordination, or take a lock of IGraftLocks for the work.");
+        MemberCaller member = coordination.Member
+            ?? throw new InvalidOperationException(
+                $"{_name} runs where the cluster's leader is, and this program is no node: call AddGraft(section) in "
+                    + "place of AddGraftCoordination, or take a lock of IGraftLocks for the work."
+            );
         foreach (string work in service.Work)
         {
             coordination.Work!.Add(work, why => Log.Idle(logger, work, why));
@@ -84,8 +87,8 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
             group = await member.FindAsync(_stop.Token);
             leading = await group.LeadAsync(_stop.Token);
         }
-        catch (GraftException late) when (late is not RejectedException
-            { Reason: RejectReason.Stopping or RejectReason.NoSuchGroup })
+        catch (GraftException late)
+            when (late is not RejectedException { Reason: RejectReason.Stopping or RejectReason.NoSuchGroup })
         {
             // The node is joining, or the cluster has no leader yet.
             await Task.Delay(PauseMin, coordination.Time, _stop.Token);
@@ -120,7 +123,10 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
         {
             // Write only as leader, without forwarding. Any later leader then has a later entry, and so a higher token.
             WriteResult entry = await group.WriteAsync(
-                CoordinationMachine.Tick, new WriteOptions { IsLocalOnly = true }, ended);
+                CoordinationMachine.Tick,
+                new WriteOptions { IsLocalOnly = true },
+                ended
+            );
             term = new LeaderTerm(CoordinationMachine.ReadFence(entry.Answer.Span));
         }
         catch (Exception refused) when (refused is GraftException or OperationCanceledException)
@@ -153,7 +159,10 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
     private static partial class Log
     {
         [LoggerMessage(
-            2001, LogLevel.Information, "{Service} runs on this node from here on, with the fencing number {Fence}.")]
+            2001,
+            LogLevel.Information,
+            "{Service} runs on this node from here on, with the fencing number {Fence}."
+        )]
         internal static partial void Began(ILogger logger, string service, long fence);
 
         [LoggerMessage(2002, LogLevel.Information, "{Service} has ended on this node. {Why}")]

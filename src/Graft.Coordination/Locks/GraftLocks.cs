@@ -36,8 +36,10 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
 
     /// <inheritdoc/>
     public Task<GraftLock?> TryAcquireAsync(
-        string name, TimeSpan wait = default, CancellationToken cancellation = default) =>
-        TakeAsync(new LockKey(IsSemaphore: false, name), 1, wait, cancellation);
+        string name,
+        TimeSpan wait = default,
+        CancellationToken cancellation = default
+    ) => TakeAsync(new LockKey(IsSemaphore: false, name), 1, wait, cancellation);
 
     /// <inheritdoc/>
     public async Task<GraftLock> AcquirePlaceAsync(string name, int places, CancellationToken cancellation = default) =>
@@ -45,8 +47,11 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
 
     /// <inheritdoc/>
     public Task<GraftLock?> TryAcquirePlaceAsync(
-        string name, int places, TimeSpan wait = default, CancellationToken cancellation = default) =>
-        TakeAsync(new LockKey(IsSemaphore: true, name), places, wait, cancellation);
+        string name,
+        int places,
+        TimeSpan wait = default,
+        CancellationToken cancellation = default
+    ) => TakeAsync(new LockKey(IsSemaphore: true, name), places, wait, cancellation);
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<LockInfo>> ListAsync(string prefix = "", CancellationToken cancellation = default)
@@ -58,7 +63,11 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
         {
             LockKey? after = all.Count == 0 ? null : new LockKey(all[^1].IsSemaphore, all[^1].Name);
             QueryResult result = await _caller.QueryAsync(
-                LockQueries.ListQuery(prefix, after), ReadConsistency.Linearizable, default, cancellation);
+                LockQueries.ListQuery(prefix, after),
+                ReadConsistency.Linearizable,
+                default,
+                cancellation
+            );
             (List<LockInfo> locks, isLast) = LockQueries.ReadList(result.Answer.Span);
             all.AddRange(locks);
         }
@@ -101,7 +110,10 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
                 claim = await ClaimAsync(key, places, cancellation);
                 TimeSpan left = isEndless ? wait : wait - _time.GetElapsedTime(began);
                 answer = await claim.Session.TakeAsync(
-                    claim, isEndless || left > TimeSpan.Zero ? left : TimeSpan.Zero, cancellation);
+                    claim,
+                    isEndless || left > TimeSpan.Zero ? left : TimeSpan.Zero,
+                    cancellation
+                );
             }
             catch (GraftException failure) when (isEndless && LockFailures.IsTransient(failure))
             {
@@ -113,7 +125,8 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
                 throw new RejectedException(
                     RejectReason.TimedOut,
                     $"The cluster hasn't said in time whether {key} is free. If it was given to this process, it's "
-                    + $"given back. {unknown.Message}");
+                        + $"given back. {unknown.Message}"
+                );
             }
 
             switch (answer.Outcome)
@@ -190,7 +203,8 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
         [LoggerMessage(
             1101,
             LogLevel.Warning,
-            "This process has lost its locks and its place among those who wait, {Count} in total. {Why}")]
+            "This process has lost its locks and its place among those who wait, {Count} in total. {Why}"
+        )]
         internal static partial void Lost(ILogger logger, int count, string why, Exception? failure);
     }
 }

@@ -63,7 +63,11 @@ public interface IGraftLocks
     /// <returns>The slot, or null if all are taken.</returns>
     /// <inheritdoc cref="TryAcquireAsync" path="/exception"/>
     Task<GraftLock?> TryAcquirePlaceAsync(
-        string name, int places, TimeSpan wait = default, CancellationToken cancellation = default);
+        string name,
+        int places,
+        TimeSpan wait = default,
+        CancellationToken cancellation = default
+    );
 
     /// <summary>
     /// Lists the locks and semaphores that have holders or waiters, sorted by name, with locks first.

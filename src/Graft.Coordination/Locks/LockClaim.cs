@@ -5,8 +5,9 @@ namespace Graft.Coordination;
 internal sealed class LockClaim(LockSession session, LockKey key, int places)
 #pragma warning restore CA1001
 {
-    private readonly TaskCompletionSource<LockResponse> _granted =
-        new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<LockResponse> _granted = new(
+        TaskCreationOptions.RunContinuationsAsynchronously
+    );
     private readonly CancellationTokenSource _lost = new();
 
     internal LockSession Session => session;

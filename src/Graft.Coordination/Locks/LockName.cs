@@ -11,8 +11,9 @@ internal static class LockName
         {
             throw new ArgumentException(
                 $"The name has {name.Length} characters, and up to {LockLimits.NameLengthMax} are possible: "
-                + $"'{name[..32]}…'. Use a hash of it.",
-                argument);
+                    + $"'{name[..32]}…'. Use a hash of it.",
+                argument
+            );
         }
 
         // UTF-8 can't encode a lone surrogate. All would become the same replacement character, so distinct names would
@@ -26,7 +27,9 @@ internal static class LockName
             else if (char.IsSurrogate(name[i]))
             {
                 throw new ArgumentException(
-                    $"The name has half of a surrogate pair at {i}, and so is no text.", argument);
+                    $"The name has half of a surrogate pair at {i}, and so is no text.",
+                    argument
+                );
             }
         }
     }

@@ -19,14 +19,17 @@ public static class LockServiceCollectionExtensions
     /// <param name="configure">Configures the lease and the holder name.</param>
     /// <returns>The service collection, for chaining.</returns>
     public static IServiceCollection AddGraftLocks(
-        this IServiceCollection services, Action<GraftLockOptions>? configure = null)
+        this IServiceCollection services,
+        Action<GraftLockOptions>? configure = null
+    )
     {
         services.AddCoordination();
         services.TryAddSingleton(provider =>
         {
             var options = new GraftLockOptions();
             configure?.Invoke(options);
-            return provider.GetRequiredService<GraftCoordination>()
+            return provider
+                .GetRequiredService<GraftCoordination>()
                 .OpenLocks(options, provider.GetService<ILogger<GraftLocks>>());
         });
         services.TryAddSingleton<IGraftLocks>(static provider => provider.GetRequiredService<GraftLocks>());
@@ -42,7 +45,10 @@ public static class LockServiceCollectionExtensions
     /// <param name="logger">Receives a warning when locks are lost.</param>
     /// <exception cref="ArgumentException">An option is out of range. The message names it.</exception>
     public static GraftLocks OpenLocks(
-        this GraftCoordination coordination, GraftLockOptions? options = null, ILogger<GraftLocks>? logger = null)
+        this GraftCoordination coordination,
+        GraftLockOptions? options = null,
+        ILogger<GraftLocks>? logger = null
+    )
     {
         ArgumentNullException.ThrowIfNull(coordination);
         return new GraftLocks(coordination.Caller, coordination.Time, options ?? new GraftLockOptions(), logger);

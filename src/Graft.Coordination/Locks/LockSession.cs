@@ -38,7 +38,12 @@ internal sealed class LockSession
     private bool _isSilent;
 
     private LockSession(
-        ICoordinationCaller caller, TimeProvider time, TimeSpan lease, ulong id, Action<int, string, Exception?> lost)
+        ICoordinationCaller caller,
+        TimeProvider time,
+        TimeSpan lease,
+        ulong id,
+        Action<int, string, Exception?> lost
+    )
     {
         (_caller, _time, _lease, _id, _lost) = (caller, time, lease, id, lost);
         _watch = new LockWatch(caller, time, id, Find, _over.Token);
@@ -56,9 +61,18 @@ internal sealed class LockSession
     /// <param name="lost">Called with the number of lost claims and the reason.</param>
     /// <exception cref="GraftException">The cluster rejected the session, or didn't respond in time.</exception>
     internal static async Task<LockSession> OpenAsync(
-        ICoordinationCaller caller, TimeProvider time, GraftLockOptions options, Action<int, string, Exception?> lost)
+        ICoordinationCaller caller,
+        TimeProvider time,
+        GraftLockOptions options,
+        Action<int, string, Exception?> lost
+    )
     {
-        var open = new LockCommand { Operation = LockOperation.Open, Name = options.Holder, Lease = options.Lease };
+        var open = new LockCommand
+        {
+            Operation = LockOperation.Open,
+            Name = options.Holder,
+            Lease = options.Lease,
+        };
         long sent = time.GetTimestamp();
         WriteResult result = await caller.WriteAsync(open.Encode(), CancellationToken.None);
         LockResponse answer = LockResponse.Read(result.Answer.Span);
@@ -69,7 +83,8 @@ internal sealed class LockSession
 
         var session = new LockSession(caller, time, options.Lease, answer.Owner, lost)
         {
-            _heard = result.Index.Value, _confirmed = sent,
+            _heard = result.Index.Value,
+            _confirmed = sent,
         };
         _ = session.KeepAliveAsync();
         return session;
@@ -150,7 +165,10 @@ internal sealed class LockSession
         try
         {
             await first.WaitAsync(
-                Volatile.Read(ref _isSilent) ? TimeSpan.Zero : ReleaseTimeout, _time, CancellationToken.None);
+                Volatile.Read(ref _isSilent) ? TimeSpan.Zero : ReleaseTimeout,
+                _time,
+                CancellationToken.None
+            );
         }
         catch (TimeoutException)
         {
@@ -169,7 +187,10 @@ internal sealed class LockSession
         {
             Task closing = SendAsync(NewCommand(LockOperation.Close));
             await closing.WaitAsync(
-                Volatile.Read(ref _isSilent) ? TimeSpan.Zero : RetryPause, _time, CancellationToken.None);
+                Volatile.Read(ref _isSilent) ? TimeSpan.Zero : RetryPause,
+                _time,
+                CancellationToken.None
+            );
         }
         catch (Exception failure) when (LockFailures.IsExpected(failure) || failure is TimeoutException)
         {
@@ -199,7 +220,10 @@ internal sealed class LockSession
         {
             LockCommand acquire = NewCommand(LockOperation.Acquire) with
             {
-                Ticket = claim.Ticket, Key = claim.Key, Places = claim.Places, Waits = waits,
+                Ticket = claim.Ticket,
+                Key = claim.Key,
+                Places = claim.Places,
+                Waits = waits,
             };
             try
             {
@@ -282,10 +306,19 @@ internal sealed class LockSession
     }
 
     private LockCommand NewRelease(LockClaim claim) =>
-        NewCommand(LockOperation.Release) with { Ticket = claim.Ticket, IsUnsettled = claim.IsUnsettled };
+        NewCommand(LockOperation.Release) with
+        {
+            Ticket = claim.Ticket,
+            IsUnsettled = claim.IsUnsettled,
+        };
 
     private LockCommand NewCommand(LockOperation operation) =>
-        new() { Operation = operation, Owner = _id, Heard = Volatile.Read(ref _heard) };
+        new()
+        {
+            Operation = operation,
+            Owner = _id,
+            Heard = Volatile.Read(ref _heard),
+        };
 
     private async Task<LockResponse> SendAsync(LockCommand command)
     {

@@ -4,7 +4,12 @@ namespace Graft.Coordination;
 
 /// <summary>Long-polls the cluster for locks granted to a session, with one query for all its waiters.</summary>
 internal sealed class LockWatch(
-    ICoordinationCaller caller, TimeProvider time, ulong owner, Func<ulong, LockClaim?> find, CancellationToken over)
+    ICoordinationCaller caller,
+    TimeProvider time,
+    ulong owner,
+    Func<ulong, LockClaim?> find,
+    CancellationToken over
+)
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
@@ -25,7 +30,11 @@ internal sealed class LockWatch(
     /// <exception cref="TimeoutException">Others still hold the lock.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     internal async Task<LockResponse> WaitAsync(
-        LockClaim claim, ulong heard, TimeSpan wait, CancellationToken cancellation)
+        LockClaim claim,
+        ulong heard,
+        TimeSpan wait,
+        CancellationToken cancellation
+    )
     {
         bool isFirst;
         lock (_gate)
@@ -74,14 +83,18 @@ internal sealed class LockWatch(
             try
             {
                 QueryResult result = await caller.QueryAsync(
-                    LockQueries.GrantsQuery(owner, _seen), next, QueryTimeout, over);
+                    LockQueries.GrantsQuery(owner, _seen),
+                    next,
+                    QueryTimeout,
+                    over
+                );
                 next = ReadConsistency.AtLeast(result.Applied.Next);
                 List<LockGrant> grants = LockQueries.ReadGrants(result.Answer.Span);
                 foreach (LockGrant grant in grants)
                 {
                     _seen = Math.Max(_seen, grant.Fence);
-                    find(grant.Ticket)?.Grant(
-                        new LockResponse(LockOutcome.Held, Fence: grant.Fence, Place: grant.Place));
+                    find(grant.Ticket)
+                        ?.Grant(new LockResponse(LockOutcome.Held, Fence: grant.Fence, Place: grant.Place));
                 }
 
                 pause = grants.Count > 0 ? TimeSpan.Zero : (pause * 2) + TimeSpan.FromMilliseconds(1);

@@ -9,7 +9,9 @@ namespace Graft.Coordination;
 /// </summary>
 /// <param name="newParts">Creates empty parts, sorted by kind.</param>
 internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>> newParts)
-    : IStateMachine, IDigest, ICommandGate
+    : IStateMachine,
+        IDigest,
+        ICommandGate
 {
     /// <summary>
     /// A built-in command that advances log time. Its response is a fencing token, as eight little-endian bytes.
@@ -54,11 +56,13 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
         new(BinaryPrimitives.ReadInt64LittleEndian(answer));
 
     public ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command) =>
-        IsKnown(command.Span) ? command
-        : throw new RejectedException(
-            RejectReason.Malformed,
-            "This group keeps the state of Graft's locks, dictionaries and schedule, and knows no such command. "
-            + "If a newer program sent it, update the nodes first.");
+        IsKnown(command.Span)
+            ? command
+            : throw new RejectedException(
+                RejectReason.Malformed,
+                "This group keeps the state of Graft's locks, dictionaries and schedule, and knows no such command. "
+                    + "If a newer program sent it, update the nodes first."
+            );
 
     public ValueTask ApplyAsync(CommandBatch batch)
     {
@@ -76,10 +80,13 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
             ? ValueTask.FromResult(part.Query(query.Span[1..]))
             : throw new ArgumentException(
                 "This node's program doesn't know the question. If a newer program asks it, update the nodes first.",
-                nameof(query));
+                nameof(query)
+            );
 
-    public ValueTask<IStateImage> CaptureAsync() => ValueTask.FromResult<IStateImage>(
-        new Image(_first, [.. _parts.Select(static part => (part.Kind, part.Capture()))]));
+    public ValueTask<IStateImage> CaptureAsync() =>
+        ValueTask.FromResult<IStateImage>(
+            new Image(_first, [.. _parts.Select(static part => (part.Kind, part.Capture()))])
+        );
 
     public async ValueTask<IStateDigest?> BeginDigestAsync() => StateDigest.Of(await CaptureAsync());
 
@@ -90,7 +97,8 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
         if (version != SnapshotVersion)
         {
             throw new InvalidDataException(
-                $"The snapshot has version {version}, and this program knows {SnapshotVersion}: update it.");
+                $"The snapshot has version {version}, and this program knows {SnapshotVersion}: update it."
+            );
         }
 
         ImmutableArray<ICoordinationPart> parts = newParts();
@@ -100,7 +108,8 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
             byte kind = reader.ReadByte();
             ICoordinationPart part = parts.FirstOrDefault(part => part.Kind == kind)
                 ?? throw new InvalidDataException(
-                    $"The snapshot has blocks of kind {kind}, which this program doesn't know: update it.");
+                    $"The snapshot has blocks of kind {kind}, which this program doesn't know: update it."
+                );
             part.Restore(reader);
         }
 
@@ -181,7 +190,10 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
         {
             // The buffered stream is not disposed, because that would close the image.
             using var writer = new BinaryWriter(
-                new BufferedStream(image, BufferBytes), System.Text.Encoding.UTF8, leaveOpen: true);
+                new BufferedStream(image, BufferBytes),
+                System.Text.Encoding.UTF8,
+                leaveOpen: true
+            );
             writer.Write(SnapshotVersion);
             writer.Write(first);
             writer.Write((byte)parts.Length);
@@ -195,8 +207,6 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
             return default;
         }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

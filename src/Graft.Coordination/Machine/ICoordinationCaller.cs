@@ -28,5 +28,9 @@ internal interface ICoordinationCaller
     /// <exception cref="RejectedException">No node could be queried.</exception>
     /// <exception cref="OperationCanceledException">The query was cancelled.</exception>
     ValueTask<QueryResult> QueryAsync(
-        ReadOnlyMemory<byte> query, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellation);
+        ReadOnlyMemory<byte> query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    );
 }

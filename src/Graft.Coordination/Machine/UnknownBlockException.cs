@@ -6,4 +6,5 @@ namespace Graft.Coordination;
 internal sealed class UnknownBlockException(byte kind)
     : Exception(
         "This node's program doesn't know the command there, and the one that proposed it did: update the program of "
-        + $"this node. (Its kind is {kind}.)");
+            + $"this node. (Its kind is {kind}.)"
+    );

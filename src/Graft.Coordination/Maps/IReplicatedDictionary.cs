@@ -28,7 +28,10 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <param name="cancellation">Cancels the read.</param>
     /// <returns>The entry, or null if it doesn't exist.</returns>
     ValueTask<ReplicatedEntry<TKey, TValue>?> GetAsync(
-        TKey key, ReadConsistency consistency = default, CancellationToken cancellation = default);
+        TKey key,
+        ReadConsistency consistency = default,
+        CancellationToken cancellation = default
+    );
 
     /// <summary>Adds or replaces an entry.</summary>
     /// <param name="key">The key.</param>
@@ -40,7 +43,11 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <returns>The entry's new version.</returns>
     /// <exception cref="System.Text.Json.JsonException">The value would not survive a JSON round trip.</exception>
     ValueTask<long> SetAsync(
-        TKey key, TValue value, TimeSpan? expiresAfter = null, CancellationToken cancellation = default);
+        TKey key,
+        TValue value,
+        TimeSpan? expiresAfter = null,
+        CancellationToken cancellation = default
+    );
 
     /// <summary>Replaces an entry only if it has not changed since it was read (compare-and-set).</summary>
     /// <param name="key">The key.</param>
@@ -54,7 +61,8 @@ public interface IReplicatedDictionary<TKey, TValue>
         TValue value,
         long version,
         TimeSpan? expiresAfter = null,
-        CancellationToken cancellation = default);
+        CancellationToken cancellation = default
+    );
 
     /// <summary>Reads an entry, adding it first if it doesn't exist.</summary>
     /// <param name="key">The key.</param>
@@ -63,7 +71,11 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <param name="cancellation">Cancels the wait, but not the write.</param>
     /// <returns>The entry's value.</returns>
     ValueTask<TValue> GetOrAddAsync(
-        TKey key, Func<TKey, TValue> make, TimeSpan? expiresAfter = null, CancellationToken cancellation = default);
+        TKey key,
+        Func<TKey, TValue> make,
+        TimeSpan? expiresAfter = null,
+        CancellationToken cancellation = default
+    );
 
     /// <summary>Atomically updates an entry based on its current value, without losing concurrent updates.</summary>
     /// <param name="key">The key.</param>
@@ -78,7 +90,8 @@ public interface IReplicatedDictionary<TKey, TValue>
         TKey key,
         Func<TValue?, TValue> change,
         TimeSpan? expiresAfter = null,
-        CancellationToken cancellation = default);
+        CancellationToken cancellation = default
+    );
 
     /// <summary>Removes an entry.</summary>
     /// <param name="key">The key.</param>
@@ -107,7 +120,10 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <param name="consistency">The read consistency.</param>
     /// <param name="cancellation">Cancels the read.</param>
     ValueTask<long> CountAsync(
-        string prefix = "", ReadConsistency consistency = default, CancellationToken cancellation = default);
+        string prefix = "",
+        ReadConsistency consistency = default,
+        CancellationToken cancellation = default
+    );
 
     /// <summary>Enumerates entries in key order.</summary>
     /// <remarks>
@@ -123,7 +139,8 @@ public interface IReplicatedDictionary<TKey, TValue>
         string prefix = "",
         string after = "",
         ReadConsistency consistency = default,
-        CancellationToken cancellation = default);
+        CancellationToken cancellation = default
+    );
 
     /// <summary>Yields all current entries and then every change, until it is cancelled.</summary>
     /// <remarks>
@@ -134,5 +151,7 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <param name="prefix">Only keys that start with this prefix are watched.</param>
     /// <param name="cancellation">Stops the watch.</param>
     IAsyncEnumerable<ReplicatedChange<TKey, TValue>> WatchAsync(
-        string prefix = "", CancellationToken cancellation = default);
+        string prefix = "",
+        CancellationToken cancellation = default
+    );
 }

@@ -21,15 +21,18 @@ internal static class KeyText<TKey>
 
         // Use the round-trip format, because the default omits fractional seconds.
         string? format = key is DateTime or DateTimeOffset or DateOnly or TimeOnly ? "O" : null;
-        string text = (key is IFormattable formattable
-            ? formattable.ToString(format, CultureInfo.InvariantCulture)
-            : key.ToString()) ?? "";
+        string text = (
+            key is IFormattable formattable
+                ? formattable.ToString(format, CultureInfo.InvariantCulture)
+                : key.ToString()
+        ) ?? "";
         if (text.Length == 0 || !TKey.TryParse(text, CultureInfo.InvariantCulture, out TKey? read) || !key.Equals(read))
         {
             throw new ArgumentException(
                 $"This {typeof(TKey).Name} can't be a key: its text is '{text}', and another value is read from that. "
-                + "ToString and TryParse have to agree.",
-                nameof(key));
+                    + "ToString and TryParse have to agree.",
+                nameof(key)
+            );
         }
 
         MapStore.CheckKey(text);

@@ -9,7 +9,12 @@ namespace Graft.Coordination;
 /// <param name="Sliding">The sliding expiration in ticks, or zero for none.</param>
 /// <param name="Value">The value, as a slice of the immutable response.</param>
 internal readonly record struct MapRecord(
-    string Key, long Version, long ExpiresAt, long Sliding, ReadOnlyMemory<byte> Value)
+    string Key,
+    long Version,
+    long ExpiresAt,
+    long Sliding,
+    ReadOnlyMemory<byte> Value
+)
 {
     /// <summary>
     /// The expiration time. Also null for a time beyond the calendar's range, so that reading the entry doesn't fail.

@@ -30,7 +30,8 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
         {
             throw new ArgumentException(
                 $"A key may have {KeyLengthMax} characters, and this one has {key.Length}. It begins '{key[..40]}'.",
-                nameof(key));
+                nameof(key)
+            );
         }
 
         Strict.GetByteCount(key);
@@ -38,10 +39,17 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
 
     /// <summary>Returns the entry with this key, or null if it doesn't exist.</summary>
     internal async ValueTask<MapRecord?> GetAsync(
-        string key, ReadConsistency consistency, CancellationToken cancellation)
+        string key,
+        ReadConsistency consistency,
+        CancellationToken cancellation
+    )
     {
-        QueryResult result =
-            await coordination.Caller.QueryAsync(MapQueries.Get(name, key), consistency, default, cancellation);
+        QueryResult result = await coordination.Caller.QueryAsync(
+            MapQueries.Get(name, key),
+            consistency,
+            default,
+            cancellation
+        );
         var reader = new FieldReader(result.Answer.Span);
         return reader.Byte() == MapQueries.End ? null : MapRecord.Read(key, ref reader, result.Answer);
     }
@@ -60,7 +68,8 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
             throw new RejectedException(
                 RejectReason.TooLarge,
                 $"A write to '{name}' may have {most - HeaderBytesMax} bytes, and this one has {command.Length}. "
-                + "Split it, or raise CommandBytesMax in the options of all nodes.");
+                    + "Split it, or raise CommandBytesMax in the options of all nodes."
+            );
         }
 
         WriteResult result = await coordination.Caller.WriteAsync(command, cancellation);
@@ -69,14 +78,22 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
 
     /// <summary>Reports recent accesses to entries, which extends their sliding expiration.</summary>
     internal async ValueTask RefreshAsync(
-        IReadOnlyCollection<(string Key, TimeSpan Age)> used, CancellationToken cancellation) =>
-        await coordination.Caller.WriteAsync(MapRefresh.Encode(name, used), cancellation);
+        IReadOnlyCollection<(string Key, TimeSpan Age)> used,
+        CancellationToken cancellation
+    ) => await coordination.Caller.WriteAsync(MapRefresh.Encode(name, used), cancellation);
 
     internal async ValueTask<long> CountAsync(
-        string prefix, ReadConsistency consistency, CancellationToken cancellation)
+        string prefix,
+        ReadConsistency consistency,
+        CancellationToken cancellation
+    )
     {
-        QueryResult result =
-            await coordination.Caller.QueryAsync(MapQueries.Count(name, prefix), consistency, default, cancellation);
+        QueryResult result = await coordination.Caller.QueryAsync(
+            MapQueries.Count(name, prefix),
+            consistency,
+            default,
+            cancellation
+        );
         return new FieldReader(result.Answer.Span).Number();
     }
 
@@ -87,9 +104,10 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
         string prefix,
         string after,
         ReadConsistency consistency,
-        [EnumeratorCancellation] CancellationToken cancellation)
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
-        for (MapPage? page = null; page is null || page.HasMore;)
+        for (MapPage? page = null; page is null || page.HasMore; )
         {
             page = await ReadPageAsync(prefix, after, page, cancellation, consistency);
             foreach (MapRecord record in page.Records)
@@ -102,7 +120,9 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
 
     /// <summary>Yields all current entries and then every change, until it is cancelled.</summary>
     internal async IAsyncEnumerable<MapWatchEvent> WatchAsync(
-        string prefix, [EnumeratorCancellation] CancellationToken cancellation)
+        string prefix,
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
         var view = new MapView();
         for (bool hasSkipped = false; ; hasSkipped = true)
@@ -145,7 +165,8 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
 
     /// <summary>Yields the full list of entries, initially and after every change, until it is cancelled.</summary>
     internal async IAsyncEnumerable<IReadOnlyList<MapRecord>> WatchAllAsync(
-        [EnumeratorCancellation] CancellationToken cancellation)
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
         while (true)
         {
@@ -175,22 +196,28 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
     // Reads all pages, retrying indefinitely. Restarts if a recovery from a lost quorum discarded the state that
     // earlier pages came from.
     private async IAsyncEnumerable<MapPage> ReadPagesAsync(
-        string prefix, [EnumeratorCancellation] CancellationToken cancellation)
+        string prefix,
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
-        for (MapPage? last = null; last is not { HasMore: false };)
+        for (MapPage? last = null; last is not { HasMore: false }; )
         {
             MapPage? before = last;
             MapPage? page = await TryQueryAsync(
                 () => ReadPageAsync(prefix, before?.Records[^1].Key ?? "", before, cancellation),
                 MapPage.Lost,
-                cancellation);
+                cancellation
+            );
             if (page == MapPage.Lost)
             {
                 last = null;
             }
             else if (page is not null)
             {
-                yield return page with { IsFirst = last is null };
+                yield return page with
+                {
+                    IsFirst = last is null,
+                };
                 last = page;
             }
         }
@@ -203,7 +230,10 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
         {
             MapChanges from = known;
             MapChanges? next = await TryQueryAsync(
-                () => ReadChangesAsync(prefix, from, cancellation), MapChanges.Unknown, cancellation);
+                () => ReadChangesAsync(prefix, from, cancellation),
+                MapChanges.Unknown,
+                cancellation
+            );
             if (next is { IsWhole: false } or { News.Count: > 0 })
             {
                 return next;
@@ -219,8 +249,12 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
     // Calls are also rejected while the node is starting, or while its cluster has no leader to create the group.
     private static bool IsTransient(GraftException failure) =>
         failure is ReadFailedException or UnknownOutcomeException
-        || (failure as RejectedException)?.Reason is RejectReason.TimedOut or RejectReason.NoLeader
-            or RejectReason.NoQuorum or RejectReason.NotLeader or RejectReason.Superseded;
+        || (failure as RejectedException)?.Reason
+            is RejectReason.TimedOut
+                or RejectReason.NoLeader
+                or RejectReason.NoQuorum
+                or RejectReason.NotLeader
+                or RejectReason.Superseded;
 
     // Returns null after a timeout or transient failure. Returns the given sentinel if a recovery from a lost quorum
     // discarded the entry that the query waits for.
@@ -253,24 +287,30 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
         string after,
         MapPage? before,
         CancellationToken cancellation,
-        ReadConsistency consistency = default)
+        ReadConsistency consistency = default
+    )
     {
         QueryResult result = await coordination.Caller.QueryAsync(
             MapQueries.List(name, prefix, after),
             before is null ? consistency : ReadConsistency.AtLeast(before.Applied),
             default,
-            cancellation);
+            cancellation
+        );
         return MapPage.Read(result);
     }
 
     private async ValueTask<MapChanges> ReadChangesAsync(
-        string prefix, MapChanges known, CancellationToken cancellation)
+        string prefix,
+        MapChanges known,
+        CancellationToken cancellation
+    )
     {
         QueryResult result = await coordination.Caller.QueryAsync(
             MapQueries.Changes(name, prefix, known.Version),
             ReadConsistency.AtLeast(known.From),
             WatchTimeout,
-            cancellation);
+            cancellation
+        );
         return MapChanges.Read(result);
     }
 
@@ -286,17 +326,22 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
                 return new MapOutcome(false, reader.Number(), position);
             case MapResponse.Full:
                 throw new RejectedException(
-                    RejectReason.TooLarge, DescribeFull((MapLimit)reader.Byte(), reader.Number()));
+                    RejectReason.TooLarge,
+                    DescribeFull((MapLimit)reader.Byte(), reader.Number())
+                );
             default:
                 throw new RejectedException(
-                    RejectReason.Malformed, $"The nodes can't read this write to '{name}'. Update their program.");
+                    RejectReason.Malformed,
+                    $"The nodes can't read this write to '{name}'. Update their program."
+                );
         }
     }
 
-    private string DescribeFull(MapLimit what, long limit) => what switch
-    {
-        MapLimit.Entries => $"'{name}' is full: it may have {limit} entries. Remove some, or raise EntriesMax.",
-        MapLimit.Bytes => $"'{name}' is full: it may take {limit} bytes. Remove entries, or raise the limit.",
-        _ => $"'{name}' can't be begun: the cluster has {limit} dictionaries with entries. Empty one.",
-    };
+    private string DescribeFull(MapLimit what, long limit) =>
+        what switch
+        {
+            MapLimit.Entries => $"'{name}' is full: it may have {limit} entries. Remove some, or raise EntriesMax.",
+            MapLimit.Bytes => $"'{name}' is full: it may take {limit} bytes. Remove entries, or raise the limit.",
+            _ => $"'{name}' can't be begun: the cluster has {limit} dictionaries with entries. Empty one.",
+        };
 }

@@ -34,7 +34,11 @@ internal sealed class MapView
         {
             _delivered.Remove(key, out long version);
             yield return new MapWatchEvent(
-                MapChangeKind.Removed, new MapRecord(key, version, MapExpiry.Never, 0, default), version, hasSkipped);
+                MapChangeKind.Removed,
+                new MapRecord(key, version, MapExpiry.Never, 0, default),
+                version,
+                hasSkipped
+            );
         }
     }
 

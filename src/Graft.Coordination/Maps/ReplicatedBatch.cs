@@ -17,8 +17,11 @@ public sealed class ReplicatedBatch<TKey, TValue>
     /// <param name="expiresAfter">The time to live. If null, the entry doesn't expire.</param>
     /// <returns>This batch, for chaining.</returns>
     public ReplicatedBatch<TKey, TValue> Set(
-        TKey key, TValue value, long? version = null, TimeSpan? expiresAfter = null) =>
-        Add(new Change(MapChangeForm.Set, key, value, version, expiresAfter));
+        TKey key,
+        TValue value,
+        long? version = null,
+        TimeSpan? expiresAfter = null
+    ) => Add(new Change(MapChangeForm.Set, key, value, version, expiresAfter));
 
     /// <summary>Removes an entry, if it exists.</summary>
     /// <param name="key">The key.</param>

@@ -14,27 +14,38 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
     public string Name => store.Name;
 
     public async ValueTask<ReplicatedEntry<TKey, TValue>?> GetAsync(
-        TKey key, ReadConsistency consistency = default, CancellationToken cancellation = default) =>
+        TKey key,
+        ReadConsistency consistency = default,
+        CancellationToken cancellation = default
+    ) =>
         await store.GetAsync(KeyText<TKey>.Write(key), consistency, cancellation) is { } record
             ? Read(key, record)
             : null;
 
     public async ValueTask<long> SetAsync(
-        TKey key, TValue value, TimeSpan? expiresAfter = null, CancellationToken cancellation = default) =>
-        (await WriteAsync(key, value, null, expiresAfter, cancellation)).Version;
+        TKey key,
+        TValue value,
+        TimeSpan? expiresAfter = null,
+        CancellationToken cancellation = default
+    ) => (await WriteAsync(key, value, null, expiresAfter, cancellation)).Version;
 
     public async ValueTask<long?> TrySetAsync(
         TKey key,
         TValue value,
         long version,
         TimeSpan? expiresAfter = null,
-        CancellationToken cancellation = default) =>
+        CancellationToken cancellation = default
+    ) =>
         await WriteAsync(key, value, version, expiresAfter, cancellation) is { IsDone: true, Version: var next }
             ? next
             : null;
 
     public async ValueTask<TValue> GetOrAddAsync(
-        TKey key, Func<TKey, TValue> make, TimeSpan? expiresAfter = null, CancellationToken cancellation = default)
+        TKey key,
+        Func<TKey, TValue> make,
+        TimeSpan? expiresAfter = null,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(make);
         while (true)
@@ -53,7 +64,11 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
     }
 
     public async ValueTask<TValue> UpdateAsync(
-        TKey key, Func<TValue?, TValue> change, TimeSpan? expiresAfter = null, CancellationToken cancellation = default)
+        TKey key,
+        Func<TValue?, TValue> change,
+        TimeSpan? expiresAfter = null,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(change);
         while (true)
@@ -83,14 +98,17 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
     }
 
     public async ValueTask<long?> CommitAsync(
-        ReplicatedBatch<TKey, TValue> batch, CancellationToken cancellation = default)
+        ReplicatedBatch<TKey, TValue> batch,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(batch);
         if (batch.Changes.Count > MapWrite.ChangesMax)
         {
             throw new ArgumentException(
                 $"A batch has up to {MapWrite.ChangesMax} changes, not {batch.Changes.Count}. Send several.",
-                nameof(batch));
+                nameof(batch)
+            );
         }
 
         var write = new MapWrite();
@@ -115,7 +133,10 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
     }
 
     public ValueTask<long> CountAsync(
-        string prefix = "", ReadConsistency consistency = default, CancellationToken cancellation = default)
+        string prefix = "",
+        ReadConsistency consistency = default,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(prefix);
         return store.CountAsync(prefix, consistency, cancellation);
@@ -125,7 +146,8 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         string prefix = "",
         string after = "",
         ReadConsistency consistency = default,
-        [EnumeratorCancellation] CancellationToken cancellation = default)
+        [EnumeratorCancellation] CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(prefix);
         ArgumentNullException.ThrowIfNull(after);
@@ -136,7 +158,9 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
     }
 
     public async IAsyncEnumerable<ReplicatedChange<TKey, TValue>> WatchAsync(
-        string prefix = "", [EnumeratorCancellation] CancellationToken cancellation = default)
+        string prefix = "",
+        [EnumeratorCancellation] CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(prefix);
         await foreach (MapWatchEvent news in store.WatchAsync(prefix, cancellation))
@@ -146,7 +170,8 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
                 (ReplicatedChangeKind)news.Kind,
                 key,
                 news.Kind == MapChangeKind.Set ? Read(key, news.Record) : null,
-                news.HasSkipped);
+                news.HasSkipped
+            );
         }
     }
 
@@ -168,7 +193,12 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
     }
 
     private async ValueTask<MapOutcome> WriteAsync(
-        TKey key, TValue value, long? version, TimeSpan? expiresAfter, CancellationToken cancellation)
+        TKey key,
+        TValue value,
+        long? version,
+        TimeSpan? expiresAfter,
+        CancellationToken cancellation
+    )
     {
         var write = new MapWrite();
         write.Set(KeyText<TKey>.Write(key), _json.Write(value), TtlOf(expiresAfter), Checked(version));
@@ -184,7 +214,9 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         catch (JsonException unread)
         {
             throw new JsonException(
-                $"'{record.Key}' in '{Name}' can't be read as {typeof(TValue).Name}. {unread.Message}", unread);
+                $"'{record.Key}' in '{Name}' can't be read as {typeof(TValue).Name}. {unread.Message}",
+                unread
+            );
         }
     }
 }

@@ -34,7 +34,10 @@ public static class ReplicatedDictionaryExtensions
     [RequiresUnreferencedCode(Reflection)]
     [RequiresDynamicCode(Reflection)]
     public static IServiceCollection AddReplicatedDictionary<TKey, TValue>(
-        this IServiceCollection services, string name, Action<ReplicatedDictionaryOptions>? configure = null)
+        this IServiceCollection services,
+        string name,
+        Action<ReplicatedDictionaryOptions>? configure = null
+    )
         where TKey : IParsable<TKey> =>
         services.AddReplicatedDictionary<TKey, TValue>(name, ByReflection<TValue>(), configure);
 
@@ -49,7 +52,8 @@ public static class ReplicatedDictionaryExtensions
         this IServiceCollection services,
         string name,
         JsonTypeInfo<TValue> type,
-        Action<ReplicatedDictionaryOptions>? configure = null)
+        Action<ReplicatedDictionaryOptions>? configure = null
+    )
         where TKey : IParsable<TKey>
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -58,12 +62,12 @@ public static class ReplicatedDictionaryExtensions
         configure?.Invoke(options);
         options.Check(name);
         services.AddCoordination();
-        services.AddKeyedSingleton(
-            name,
-            (provider, _) =>
-                provider.GetRequiredService<GraftCoordination>().OpenDictionary<TKey, TValue>(name, type, options));
-        return services.AddSingleton(
-            provider => provider.GetRequiredKeyedService<IReplicatedDictionary<TKey, TValue>>(name));
+        services.AddKeyedSingleton(name, (provider, _) =>
+            provider.GetRequiredService<GraftCoordination>().OpenDictionary<TKey, TValue>(name, type, options)
+        );
+        return services.AddSingleton(provider =>
+            provider.GetRequiredKeyedService<IReplicatedDictionary<TKey, TValue>>(name)
+        );
     }
 
     /// <summary>
@@ -78,7 +82,10 @@ public static class ReplicatedDictionaryExtensions
     [RequiresUnreferencedCode(Reflection)]
     [RequiresDynamicCode(Reflection)]
     public static IReplicatedDictionary<TKey, TValue> OpenDictionary<TKey, TValue>(
-        this GraftCoordination coordination, string name, ReplicatedDictionaryOptions? options = null)
+        this GraftCoordination coordination,
+        string name,
+        ReplicatedDictionaryOptions? options = null
+    )
         where TKey : IParsable<TKey> =>
         coordination.OpenDictionary<TKey, TValue>(name, ByReflection<TValue>(), options);
 
@@ -92,7 +99,8 @@ public static class ReplicatedDictionaryExtensions
         this GraftCoordination coordination,
         string name,
         JsonTypeInfo<TValue> type,
-        ReplicatedDictionaryOptions? options = null)
+        ReplicatedDictionaryOptions? options = null
+    )
         where TKey : IParsable<TKey>
     {
         ArgumentNullException.ThrowIfNull(coordination);

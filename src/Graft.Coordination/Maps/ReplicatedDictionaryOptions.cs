@@ -27,14 +27,16 @@ public sealed class ReplicatedDictionaryOptions
         {
             throw new ArgumentException(
                 $"'{name}' can't be a dictionary's name: it has up to {NameBytesMax} bytes, and no '$' first.",
-                nameof(name));
+                nameof(name)
+            );
         }
 
         if (EntriesMax < 1 || BytesMax < 1)
         {
             throw new ArgumentException(
                 $"EntriesMax ({EntriesMax}) and BytesMax ({BytesMax}) of '{name}' have to be above zero.",
-                paramName: null);
+                paramName: null
+            );
         }
 
         return new MapLimits(EntriesMax, BytesMax, Evicts: false);

@@ -17,7 +17,11 @@ public sealed record ReplicatedEntry<TKey, TValue>(TKey Key, TValue Value, long 
 /// <typeparam name="TKey">The key type.</typeparam>
 /// <typeparam name="TValue">The value type.</typeparam>
 public sealed record ReplicatedChange<TKey, TValue>(
-    ReplicatedChangeKind Kind, TKey Key, ReplicatedEntry<TKey, TValue>? Entry, bool HasSkipped);
+    ReplicatedChangeKind Kind,
+    TKey Key,
+    ReplicatedEntry<TKey, TValue>? Entry,
+    bool HasSkipped
+);
 
 /// <summary>The kind of change to an entry of a replicated dictionary.</summary>
 public enum ReplicatedChangeKind

@@ -6,7 +6,11 @@ internal sealed class GraftSchedule(GraftCoordination coordination) : IGraftSche
     public async ValueTask<IReadOnlyList<JobStatus>> ListAsync(CancellationToken cancellation = default)
     {
         QueryResult read = await coordination.Caller.QueryAsync(
-            SchedulePart.AllJobs, ReadConsistency.Linearizable, default, cancellation);
+            SchedulePart.AllJobs,
+            ReadConsistency.Linearizable,
+            default,
+            cancellation
+        );
         return [.. SchedulePart.ReadJobs(read.Answer).Select(static job => JobStatus.Of(job.Job, job.State))];
     }
 }

@@ -11,9 +11,7 @@ public sealed class GraftScheduleBuilder
 
     private readonly Dictionary<string, ScheduledJob> _jobs = new(StringComparer.Ordinal);
 
-    internal GraftScheduleBuilder()
-    {
-    }
+    internal GraftScheduleBuilder() { }
 
     internal IReadOnlyCollection<ScheduledJob> Jobs => _jobs.Values;
 
@@ -30,8 +28,10 @@ public sealed class GraftScheduleBuilder
     /// The interval is too short, or the name is empty, too long or already used.
     /// </exception>
     public GraftScheduleBuilder Every(
-        TimeSpan interval, string name, Func<ScheduledRun, CancellationToken, Task> run) =>
-        Add(name, JobTimes.Every(interval), run);
+        TimeSpan interval,
+        string name,
+        Func<ScheduledRun, CancellationToken, Task> run
+    ) => Add(name, JobTimes.Every(interval), run);
 
     /// <summary>
     /// Adds a job that runs at a fixed interval, implemented by a class that is resolved from the service container for
@@ -40,10 +40,9 @@ public sealed class GraftScheduleBuilder
     /// <typeparam name="TJob">The job's class.</typeparam>
     /// <inheritdoc cref="Every(TimeSpan, string, Func{ScheduledRun, CancellationToken, Task})"/>
     public GraftScheduleBuilder Every<
-        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TJob>(
-        TimeSpan interval, string name)
-        where TJob : class, IScheduledJob =>
-        Every(interval, name, RunAsync<TJob>);
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TJob
+    >(TimeSpan interval, string name)
+        where TJob : class, IScheduledJob => Every(interval, name, RunAsync<TJob>);
 
     /// <summary>Adds a job that runs on a cron schedule.</summary>
     /// <param name="expression">
@@ -62,8 +61,11 @@ public sealed class GraftScheduleBuilder
     /// </exception>
     /// <exception cref="TimeZoneNotFoundException">The time zone is not known on this machine.</exception>
     public GraftScheduleBuilder Cron(
-        string expression, string name, Func<ScheduledRun, CancellationToken, Task> run, string? timeZone = null) =>
-        Add(name, JobTimes.Cron(expression, FindZone(timeZone)), run);
+        string expression,
+        string name,
+        Func<ScheduledRun, CancellationToken, Task> run,
+        string? timeZone = null
+    ) => Add(name, JobTimes.Cron(expression, FindZone(timeZone)), run);
 
     /// <summary>
     /// Adds a job that runs on a cron schedule, implemented by a class that is resolved from the service container for
@@ -72,17 +74,17 @@ public sealed class GraftScheduleBuilder
     /// <typeparam name="TJob">The job's class.</typeparam>
     /// <inheritdoc cref="Cron(string, string, Func{ScheduledRun, CancellationToken, Task}, string?)"/>
     public GraftScheduleBuilder Cron<
-        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TJob>(
-        string expression, string name, string? timeZone = null)
-        where TJob : class, IScheduledJob =>
-        Cron(expression, name, RunAsync<TJob>, timeZone);
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TJob
+    >(string expression, string name, string? timeZone = null)
+        where TJob : class, IScheduledJob => Cron(expression, name, RunAsync<TJob>, timeZone);
 
     private static TimeZoneInfo FindZone(string? name) =>
         name is null ? TimeZoneInfo.Utc : TimeZoneInfo.FindSystemTimeZoneById(name);
 
-    private static Task RunAsync<
-        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TJob>(
-        ScheduledRun run, CancellationToken ended)
+    private static Task RunAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TJob>(
+        ScheduledRun run,
+        CancellationToken ended
+    )
         where TJob : class, IScheduledJob =>
         ActivatorUtilities.GetServiceOrCreateInstance<TJob>(run.Services).RunAsync(run, ended);
 
@@ -95,8 +97,11 @@ public sealed class GraftScheduleBuilder
             throw new ArgumentException($"The name has {name.Length} characters; {NameMax} are allowed.", nameof(name));
         }
 
-        return _jobs.TryAdd(name, new ScheduledJob(name, times, run)) ? this
+        return _jobs.TryAdd(name, new ScheduledJob(name, times, run))
+            ? this
             : throw new ArgumentException(
-                $"There is a job named '{name}' already. Give each one a name of its own.", nameof(name));
+                $"There is a job named '{name}' already. Give each one a name of its own.",
+                nameof(name)
+            );
     }
 }

@@ -35,15 +35,17 @@ public sealed record JobStatus
     internal static JobStatus Of(string name, JobState job)
     {
         var status = new JobStatus { Name = name, Times = job.Times };
-        return job.Fence == default ? status : status with
-        {
-            Due = job.Due,
-            Began = job.Began,
-            Ended = job.Ended,
-            Failure = job.Failure,
-            Missed = job.Missed,
-            Node = new NodeId(job.Node),
-            Fence = job.Fence,
-        };
+        return job.Fence == default
+            ? status
+            : status with
+            {
+                Due = job.Due,
+                Began = job.Began,
+                Ended = job.Ended,
+                Failure = job.Failure,
+                Missed = job.Missed,
+                Node = new NodeId(job.Node),
+                Fence = job.Fence,
+            };
     }
 }

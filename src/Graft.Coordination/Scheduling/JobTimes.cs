@@ -37,9 +37,10 @@ internal abstract class JobTimes
         {
             throw new ArgumentException(
                 $"'{expression}' is no cron expression: minute, hour, day of month, month and day of week were "
-                + $"expected, as in '30 3 * * MON-FRI'. {wrong.Message}",
+                    + $"expected, as in '30 3 * * MON-FRI'. {wrong.Message}",
                 nameof(expression),
-                wrong);
+                wrong
+            );
         }
     }
 

@@ -15,7 +15,9 @@ public static class ScheduleServiceCollectionExtensions
     /// <param name="configure">Defines the jobs.</param>
     /// <returns>The service collection, for chaining.</returns>
     public static IServiceCollection AddGraftSchedule(
-        this IServiceCollection services, Action<GraftScheduleBuilder>? configure = null)
+        this IServiceCollection services,
+        Action<GraftScheduleBuilder>? configure = null
+    )
     {
         services.AddCoordination().TryAddSingleton<IGraftSchedule, GraftSchedule>();
         if (configure is null)
@@ -24,15 +26,20 @@ public static class ScheduleServiceCollectionExtensions
         }
 
         // Share one builder between all calls, so that duplicate names are detected here.
-        ServiceDescriptor? known = services.LastOrDefault(
-            static service => service.ServiceType == typeof(GraftScheduleBuilder));
+        ServiceDescriptor? known = services.LastOrDefault(static service =>
+            service.ServiceType == typeof(GraftScheduleBuilder)
+        );
         var builder = (GraftScheduleBuilder?)known?.ImplementationInstance;
         if (builder is null)
         {
             builder = new GraftScheduleBuilder();
             services.AddSingleton(builder);
-            services.TryAddSingleton(static provider => ActivatorUtilities.CreateInstance<Scheduler>(
-                provider, provider.GetRequiredService<GraftScheduleBuilder>().Jobs));
+            services.TryAddSingleton(static provider =>
+                ActivatorUtilities.CreateInstance<Scheduler>(
+                    provider,
+                    provider.GetRequiredService<GraftScheduleBuilder>().Jobs
+                )
+            );
             services.AddLeaderService<Scheduler>();
         }
 

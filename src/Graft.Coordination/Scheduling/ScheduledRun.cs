@@ -6,9 +6,13 @@ namespace Graft.Coordination;
 public sealed class ScheduledRun
 {
     internal ScheduledRun(
-        string job, DateTimeOffset due, ImmutableArray<DateTimeOffset> missed, bool isRepeated, FencingNumber fence,
-        IServiceProvider services) =>
-        (Job, Due, Missed, IsRepeated, Fence, Services) = (job, due, missed, isRepeated, fence, services);
+        string job,
+        DateTimeOffset due,
+        ImmutableArray<DateTimeOffset> missed,
+        bool isRepeated,
+        FencingNumber fence,
+        IServiceProvider services
+    ) => (Job, Due, Missed, IsRepeated, Fence, Services) = (job, due, missed, isRepeated, fence, services);
 
     /// <summary>The job's name.</summary>
     public string Job { get; }

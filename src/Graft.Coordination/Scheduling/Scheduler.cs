@@ -10,9 +10,11 @@ namespace Graft.Coordination;
 /// are due, which were missed, and which its predecessor left unfinished.
 /// </remarks>
 internal sealed partial class Scheduler(
-    IEnumerable<ScheduledJob> jobs, GraftCoordination coordination, IServiceScopeFactory scopes,
-    ILogger<Scheduler> logger)
-    : LeaderService
+    IEnumerable<ScheduledJob> jobs,
+    GraftCoordination coordination,
+    IServiceScopeFactory scopes,
+    ILogger<Scheduler> logger
+) : LeaderService
 {
     private const int MissedMax = 1000;
 
@@ -75,8 +77,11 @@ internal sealed partial class Scheduler(
         {
             try
             {
-                JobState? state =
-                    await WriteAsync(turn, turn.NewCommand(ScheduleStep.Defined, $"{turn.Job.Times}"), ended);
+                JobState? state = await WriteAsync(
+                    turn,
+                    turn.NewCommand(ScheduleStep.Defined, $"{turn.Job.Times}"),
+                    ended
+                );
                 while (state is not null)
                 {
                     state = await RunNextAsync(turn, state, ended);
@@ -166,8 +171,12 @@ internal sealed partial class Scheduler(
             missed = Missed(turn.Job.Times, state.Since, due, after, MissedMax);
         }
 
-        ScheduleCommand begin = turn.NewCommand(ScheduleStep.Began)
-            with { Due = due, Missed = missed.Length, Node = turn.Node };
+        ScheduleCommand begin = turn.NewCommand(ScheduleStep.Began) with
+        {
+            Due = due,
+            Missed = missed.Length,
+            Node = turn.Node,
+        };
         if (await WriteAsync(turn, begin, ended) is not { } begun)
         {
             return null;
@@ -181,7 +190,11 @@ internal sealed partial class Scheduler(
     }
 
     private async Task<DateTimeOffset?> UntilDueAsync(
-        JobTimes times, DateTimeOffset after, DateTimeOffset since, CancellationToken ended)
+        JobTimes times,
+        DateTimeOffset after,
+        DateTimeOffset since,
+        CancellationToken ended
+    )
     {
         if (times.Next(after, since) is not { } next)
         {
@@ -205,7 +218,12 @@ internal sealed partial class Scheduler(
 
     // Returns the most recent occurrences before the due one, oldest first.
     private static ImmutableArray<DateTimeOffset> Missed(
-        JobTimes times, DateTimeOffset since, DateTimeOffset due, DateTimeOffset after, int max)
+        JobTimes times,
+        DateTimeOffset since,
+        DateTimeOffset due,
+        DateTimeOffset after,
+        int max
+    )
     {
         var missed = new List<DateTimeOffset>();
         DateTimeOffset earlier = due;
@@ -221,8 +239,13 @@ internal sealed partial class Scheduler(
 
     // Returns the error text, or an empty string on success.
     private async Task<string> RunOnceAsync(
-        ScheduledJob job, DateTimeOffset due, ImmutableArray<DateTimeOffset> missed, bool isRepeated,
-        FencingNumber fence, CancellationToken ended)
+        ScheduledJob job,
+        DateTimeOffset due,
+        ImmutableArray<DateTimeOffset> missed,
+        bool isRepeated,
+        FencingNumber fence,
+        CancellationToken ended
+    )
     {
         try
         {
@@ -255,7 +278,10 @@ internal sealed partial class Scheduler(
             try
             {
                 WriteResult written = await group.WriteAsync(
-                    command.Encode(), new WriteOptions { IsLocalOnly = true }, ended);
+                    command.Encode(),
+                    new WriteOptions { IsLocalOnly = true },
+                    ended
+                );
                 return SchedulePart.ReadResponse(written.Answer);
             }
             catch (GraftException)
@@ -283,7 +309,8 @@ internal sealed partial class Scheduler(
             2006,
             LogLevel.Warning,
             "A run of the job {Job} goes on, though its token was cancelled when this node didn't lead any more. The "
-                + "next one waits for its end.")]
+                + "next one waits for its end."
+        )]
         internal static partial void Waiting(ILogger logger, string job);
 
         [LoggerMessage(2007, LogLevel.Error, "The schedule can't go on with the job {Job}, and tries again soon.")]

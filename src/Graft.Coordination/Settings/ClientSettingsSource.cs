@@ -8,7 +8,11 @@ namespace Graft.Coordination;
 /// <param name="addresses">The cluster's addresses, for error messages.</param>
 /// <param name="isOptional">Whether the application may start without the settings.</param>
 internal sealed class ClientSettingsSource(
-    Func<GraftCoordination> connect, TimeSpan patience, string addresses, bool isOptional) : SettingsSource
+    Func<GraftCoordination> connect,
+    TimeSpan patience,
+    string addresses,
+    bool isOptional
+) : SettingsSource
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
@@ -37,7 +41,8 @@ internal sealed class ClientSettingsSource(
             throw new RejectedException(
                 RejectReason.TimedOut,
                 $"No node at {addresses} has sent its settings within {patience}. "
-                + "Start its nodes first, or make this source optional.");
+                    + "Start its nodes first, or make this source optional."
+            );
         }
     }
 

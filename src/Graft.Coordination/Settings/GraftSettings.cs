@@ -13,7 +13,9 @@ internal sealed class GraftSettings(GraftCoordination coordination) : IGraftSett
         SetAsync(new Dictionary<string, string?>(StringComparer.Ordinal) { [key] = value }, cancellation);
 
     public async ValueTask SetAsync(
-        IReadOnlyDictionary<string, string?> values, CancellationToken cancellation = default)
+        IReadOnlyDictionary<string, string?> values,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(values);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(values.Count, MapWrite.ChangesMax, nameof(values));
@@ -40,7 +42,8 @@ internal sealed class GraftSettings(GraftCoordination coordination) : IGraftSett
 
     /// <summary>Yields all values, initially and after every change.</summary>
     internal async IAsyncEnumerable<Dictionary<string, string?>> WatchAsync(
-        [EnumeratorCancellation] CancellationToken cancellation)
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
         await foreach (IReadOnlyList<MapRecord> records in _store.WatchAllAsync(cancellation))
         {

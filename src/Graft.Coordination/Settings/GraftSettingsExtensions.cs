@@ -28,12 +28,14 @@ public static class GraftSettingsExtensions
         var source = new SettingsSource();
         builder.Configuration.Add(source);
         builder.Services.AddCoordination();
-        builder.Services.AddSingleton<IGraftSettings>(
-            static provider => new GraftSettings(provider.GetRequiredService<GraftCoordination>()));
+        builder.Services.AddSingleton<IGraftSettings>(static provider => new GraftSettings(
+            provider.GetRequiredService<GraftCoordination>()
+        ));
         builder.Services.AddHostedService(provider => new SettingsFeed(
             new GraftSettings(provider.GetRequiredService<GraftCoordination>()),
             source,
-            provider.GetRequiredService<ILogger<SettingsFeed>>()));
+            provider.GetRequiredService<ILogger<SettingsFeed>>()
+        ));
         return builder;
     }
 
@@ -55,8 +57,10 @@ public static class GraftSettingsExtensions
     /// <returns>The builder, for chaining.</returns>
     /// <exception cref="RejectedException">No node responded in time, and the settings are not optional.</exception>
     public static IConfigurationBuilder AddGraft(
-        this IConfigurationBuilder builder, IEnumerable<string> addresses, bool optional = false) =>
-        builder.AddGraft(GraftCoordination.OptionsOf(addresses, null), optional);
+        this IConfigurationBuilder builder,
+        IEnumerable<string> addresses,
+        bool optional = false
+    ) => builder.AddGraft(GraftCoordination.OptionsOf(addresses, null), optional);
 
     /// <summary>
     /// Adds a cluster's shared settings to the configuration of an application that is not a node, using full client
@@ -73,13 +77,22 @@ public static class GraftSettingsExtensions
     /// <returns>The builder, for chaining.</returns>
     /// <exception cref="RejectedException">No node responded in time, and the settings are not optional.</exception>
     public static IConfigurationBuilder AddGraft(
-        this IConfigurationBuilder builder, ClientOptions cluster, bool optional = false)
+        this IConfigurationBuilder builder,
+        ClientOptions cluster,
+        bool optional = false
+    )
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(cluster);
         string addresses = string.Join(", ", cluster.Seeds);
-        return builder.Add(new ClientSettingsSource(
-            () => GraftCoordination.Connect(cluster), cluster.DefaultTimeout, addresses, optional));
+        return builder.Add(
+            new ClientSettingsSource(
+                () => GraftCoordination.Connect(cluster),
+                cluster.DefaultTimeout,
+                addresses,
+                optional
+            )
+        );
     }
 
     /// <summary>Opens the settings for modification, in an application that has no host or is not a node.</summary>

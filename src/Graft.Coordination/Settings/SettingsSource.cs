@@ -31,8 +31,10 @@ internal class SettingsSource : IConfigurationSource
         Provider[] providers;
         lock (_gate)
         {
-            if (_values.Count == values.Count
-                && _values.All(row => values.TryGetValue(row.Key, out string? value) && value == row.Value))
+            if (
+                _values.Count == values.Count
+                && _values.All(row => values.TryGetValue(row.Key, out string? value) && value == row.Value)
+            )
             {
                 return;
             }
@@ -47,14 +49,10 @@ internal class SettingsSource : IConfigurationSource
     }
 
     /// <summary>Called when a provider is loaded and needs the initial values.</summary>
-    private protected virtual void Begin()
-    {
-    }
+    private protected virtual void Begin() { }
 
     /// <summary>Called when the last provider is disposed.</summary>
-    private protected virtual void End()
-    {
-    }
+    private protected virtual void End() { }
 
     private Dictionary<string, string?> Load()
     {

@@ -7,7 +7,10 @@ namespace Graft.Data;
 /// <param name="First">The response, or its first chunk.</param>
 /// <param name="Rest">The remaining chunks, or null if there are none.</param>
 internal sealed record AnswerPart(
-    IReadOnlyList<SentStatement> Statements, SqlAnswer First, RemainingChunks? Rest = null)
+    IReadOnlyList<SentStatement> Statements,
+    SqlAnswer First,
+    RemainingChunks? Rest = null
+)
 {
     /// <summary>
     /// Whether the statements include a write. If so, reading the response must no longer report cancellation.
@@ -41,7 +44,8 @@ internal sealed record AnswerPart(
     }
 
     /// <summary>Creates the exception for a failure in the response, identifying the failed statement.</summary>
-    internal GraftSqlException ErrorOf(SqlFailure failure) => failure.Item < 0
-        ? FailureMap.Of(failure)
-        : FailureMap.Of(failure, Statements[failure.Item].Bound.Index, Statements[failure.Item].Bound.Command);
+    internal GraftSqlException ErrorOf(SqlFailure failure) =>
+        failure.Item < 0
+            ? FailureMap.Of(failure)
+            : FailureMap.Of(failure, Statements[failure.Item].Bound.Index, Statements[failure.Item].Bound.Command);
 }

@@ -15,7 +15,8 @@ internal static class AnswerPieces
     internal static async IAsyncEnumerable<SqlAnswer> OnFailureAsync(
         IAsyncEnumerable<SqlAnswer> pieces,
         Func<GraftException, Task> lost,
-        [EnumeratorCancellation] CancellationToken cancellation = default)
+        [EnumeratorCancellation] CancellationToken cancellation = default
+    )
     {
         await using IAsyncEnumerator<SqlAnswer> each = pieces.GetAsyncEnumerator(cancellation);
         while (await MoveNextAsync())

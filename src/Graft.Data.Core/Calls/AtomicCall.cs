@@ -22,14 +22,17 @@ internal static class AtomicCall
         SqlTransaction transaction,
         IReadOnlyList<SqlStatement> statements,
         int answerBytesMax,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         var request = new SqlRequest([Begin, .. statements, End]) { AllOrNothing = true };
         SqlAnswer answer = await transaction.ExecuteAsync(request, answerBytesMax, cancellation);
         if (answer is { Refusal: null, FirstFailure: not null })
         {
             await transaction.ExecuteAsync(
-                new SqlRequest([new SqlStatement($"ROLLBACK TO {Savepoint}"), End]), cancellation);
+                new SqlRequest([new SqlStatement($"ROLLBACK TO {Savepoint}"), End]),
+                cancellation
+            );
         }
 
         return Part(answer, 1, statements.Count);
@@ -39,12 +42,18 @@ internal static class AtomicCall
     /// <param name="answer">The whole response.</param>
     /// <param name="first">The index of the first statement.</param>
     /// <param name="count">The number of statements.</param>
-    internal static SqlAnswer Part(SqlAnswer answer, int first, int count) => first == 0 ? answer : answer with
-    {
-        Results =
-        [
-            .. answer.Results.Where(result => result.Item < 0 || (result.Item >= first && result.Item < first + count))
-                .Select(result => result.Item < 0 ? result : result with { Item = result.Item - first }),
-        ],
-    };
+    internal static SqlAnswer Part(SqlAnswer answer, int first, int count) =>
+        first == 0
+            ? answer
+            : answer with
+            {
+                Results =
+                [
+                    .. answer
+                        .Results.Where(result =>
+                            result.Item < 0 || (result.Item >= first && result.Item < first + count)
+                        )
+                        .Select(result => result.Item < 0 ? result : result with { Item = result.Item - first }),
+                ],
+            };
 }

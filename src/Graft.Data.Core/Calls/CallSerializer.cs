@@ -31,20 +31,24 @@ internal sealed class CallSerializer
     }
 
     /// <summary>Runs a call without a result after all earlier calls have completed.</summary>
-    internal Task RunAsync(Func<Task> call, CancellationToken cancellation = default) => RunAsync(
-        async () =>
-        {
-            await call();
-            return true;
-        },
-        cancellation);
+    internal Task RunAsync(Func<Task> call, CancellationToken cancellation = default) =>
+        RunAsync(
+            async () =>
+            {
+                await call();
+                return true;
+            },
+            cancellation
+        );
 
     private async Task<T> RunAsync<T>(TaskCompletionSource? turn, Func<Task<T>> call, CancellationToken cancellation)
     {
         if (turn is not null)
         {
             await using CancellationTokenRegistration cancelled = cancellation.UnsafeRegister(
-                static (waiting, token) => ((TaskCompletionSource)waiting!).TrySetCanceled(token), turn);
+                static (waiting, token) => ((TaskCompletionSource)waiting!).TrySetCanceled(token),
+                turn
+            );
             await turn.Task;
         }
 

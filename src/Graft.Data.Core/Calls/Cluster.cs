@@ -38,19 +38,25 @@ internal sealed class Cluster : IAsyncDisposable
         if (settings.Addresses.Count == 0)
         {
             throw new ArgumentException(
-                "The connection string names no node. Add one: Host=node1:8080.", nameof(settings));
+                "The connection string names no node. Add one: Host=node1:8080.",
+                nameof(settings)
+            );
         }
 
         if (settings.Token.Length > 0 && settings.Username.Length > 0)
         {
             throw new ArgumentException(
-                "The connection string has a Token and a Username. Leave one of them out.", nameof(settings));
+                "The connection string has a Token and a Username. Leave one of them out.",
+                nameof(settings)
+            );
         }
 
         if ((settings.Username.Length > 0) != (settings.Password.Length > 0))
         {
             throw new ArgumentException(
-                "The connection string needs both Username and Password, or none of them.", nameof(settings));
+                "The connection string needs both Username and Password, or none of them.",
+                nameof(settings)
+            );
         }
 
         TlsOptions? tls = settings.Tls
@@ -65,25 +71,26 @@ internal sealed class Cluster : IAsyncDisposable
         {
             Seeds = [.. settings.Addresses],
             SettlesCancelledWrites = true,
-            Credential = settings.Token.Length > 0 ? Credential.OfToken(settings.Token)
+            Credential =
+                settings.Token.Length > 0 ? Credential.OfToken(settings.Token)
                 : settings.Username.Length > 0 ? Credential.OfUser(settings.Username, settings.Password)
                 : null,
         };
-        _client = new GraftClient(
-            options, seams ?? ClientSeams.OfMachine(new SocketNetworkOptions { Tls = tls }));
+        _client = new GraftClient(options, seams ?? ClientSeams.OfMachine(new SocketNetworkOptions { Tls = tls }));
     }
 
     /// <summary>The settings that this instance was created with.</summary>
     internal GraftConnectionStringBuilder Settings => _settings;
 
-    private ReadConsistency Consistency => _settings.Consistency switch
-    {
-        GraftConsistency.Lease => ReadConsistency.Lease,
-        GraftConsistency.Bounded => ReadConsistency.Bounded(_settings.MaxStaleness),
-        GraftConsistency.Session => ReadConsistency.AtLeast(new LogIndex(Volatile.Read(ref _lastWrite))),
-        GraftConsistency.Local => ReadConsistency.Local,
-        _ => ReadConsistency.Linearizable,
-    };
+    private ReadConsistency Consistency =>
+        _settings.Consistency switch
+        {
+            GraftConsistency.Lease => ReadConsistency.Lease,
+            GraftConsistency.Bounded => ReadConsistency.Bounded(_settings.MaxStaleness),
+            GraftConsistency.Session => ReadConsistency.AtLeast(new LogIndex(Volatile.Read(ref _lastWrite))),
+            GraftConsistency.Local => ReadConsistency.Local,
+            _ => ReadConsistency.Linearizable,
+        };
 
     /// <summary>The cluster id, or zero until a node has responded.</summary>
     internal ClusterId Id => _client.Cluster;
@@ -105,7 +112,8 @@ internal sealed class Cluster : IAsyncDisposable
             throw new ReadFailedException(
                 silent.Reason,
                 $"no node has answered within {timeout.TotalSeconds} s. The connection string names {_settings.Host}. "
-                    + silent.Message);
+                    + silent.Message
+            );
         }
 
         RecordResponse();
@@ -126,7 +134,8 @@ internal sealed class Cluster : IAsyncDisposable
             },
             query,
             Consistency,
-            cancellation);
+            cancellation
+        );
 
     /// <summary>Executes statements as a replicated write that takes effect once.</summary>
     /// <param name="request">The statements.</param>
@@ -144,8 +153,9 @@ internal sealed class Cluster : IAsyncDisposable
         }
         catch (RejectedException large) when (large.Reason == RejectReason.TooLarge)
         {
-            result = await SqlParts.SendAsync(
-                command, async (part, _) => await WriteOnceAsync(part, timeout, cancellation));
+            result = await SqlParts.SendAsync(command, async (part, _) =>
+                await WriteOnceAsync(part, timeout, cancellation)
+            );
         }
 
         return SqlWire.DecodeAnswer(result.Answer);
@@ -157,13 +167,22 @@ internal sealed class Cluster : IAsyncDisposable
     /// <param name="cancellation">Cancels the operation.</param>
     /// <exception cref="GraftException">A transaction cannot be started now.</exception>
     internal async Task<SqlTransaction> BeginAsync(
-        SqlTransactionOptions options, Func<TimeSpan> timeout, CancellationToken cancellation) =>
+        SqlTransactionOptions options,
+        Func<TimeSpan> timeout,
+        CancellationToken cancellation
+    ) =>
         await SqlTransaction.BeginAsync(
-            (query, level, cancel) => _client.QueryAsync(
-                query, level, level.Kind == ReadConsistencyKind.Local ? timeout() : ForRead(timeout()), cancel),
+            (query, level, cancel) =>
+                _client.QueryAsync(
+                    query,
+                    level,
+                    level.Kind == ReadConsistencyKind.Local ? timeout() : ForRead(timeout()),
+                    cancel
+                ),
             (command, cancel) => new ValueTask<WriteResult>(WriteOnceAsync(command, timeout(), cancel)),
             options,
-            cancellation);
+            cancellation
+        );
 
     /// <summary>Resolves a write whose outcome was unknown.</summary>
     /// <exception cref="GraftException">The outcome is not known yet, or can no longer be determined.</exception>
@@ -229,7 +248,10 @@ internal sealed class Cluster : IAsyncDisposable
     }
 
     private async Task<WriteResult> WriteOnceAsync(
-        ReadOnlyMemory<byte> command, TimeSpan timeout, CancellationToken cancellation)
+        ReadOnlyMemory<byte> command,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         WriteResult result;
         try
@@ -238,7 +260,8 @@ internal sealed class Cluster : IAsyncDisposable
         }
         catch (UnknownOutcomeException unknown)
             when (unknown is { Write.Session: not 0, IsAnswerLost: false, IsForgotten: false }
-                && !cancellation.IsCancellationRequested)
+                && !cancellation.IsCancellationRequested
+            )
         {
             try
             {

@@ -7,7 +7,10 @@ namespace Graft.Data;
 /// <param name="time">The clock, or null for the system clock.</param>
 /// <param name="seams">The client's environment, or null for the real one.</param>
 internal sealed class ClusterSource(
-    GraftConnectionStringBuilder settings, TimeProvider? time = null, ClientSeams? seams = null) : IAsyncDisposable
+    GraftConnectionStringBuilder settings,
+    TimeProvider? time = null,
+    ClientSeams? seams = null
+) : IAsyncDisposable
 {
     // The probe timeout for a client that has reached its cluster before.
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
@@ -105,13 +108,17 @@ internal sealed class ClusterSource(
     {
         try
         {
-            await (known.IsFresh
-                ? Task.CompletedTask
-                : known.ConnectAsync(known.Id == default ? Timeout : ProbeTimeout, cancellation));
+            await (
+                known.IsFresh
+                    ? Task.CompletedTask
+                    : known.ConnectAsync(known.Id == default ? Timeout : ProbeTimeout, cancellation)
+            );
             return true;
         }
-        catch (GraftException away) when (known.Id != default
-            && away is ReadFailedException or RejectedException { Reason: RejectReason.OtherCluster })
+        catch (GraftException away)
+            when (known.Id != default
+                && away is ReadFailedException or RejectedException { Reason: RejectReason.OtherCluster }
+            )
         {
             // A client is bound to one cluster so that writes cannot go astray, but another cluster may now have these
             // addresses. A newly opened connection uses whichever cluster is there, as it would after an application

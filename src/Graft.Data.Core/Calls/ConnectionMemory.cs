@@ -23,9 +23,12 @@ internal sealed class ConnectionMemory
     /// <exception cref="InvalidOperationException">
     /// The connection knows of no inserted row, so the only possible result would be a misleading 0.
     /// </exception>
-    internal long LastRowId => _lastRowId ?? throw new InvalidOperationException(
-        "last_insert_rowid() tells of the rows that this GraftConnection has inserted, and it knows of none. Ask the "
-        + "object that has inserted them, or write INSERT … RETURNING with the name of the column.");
+    internal long LastRowId =>
+        _lastRowId
+        ?? throw new InvalidOperationException(
+            "last_insert_rowid() tells of the rows that this GraftConnection has inserted, and it knows of none. Ask the "
+                + "object that has inserted them, or write INSERT … RETURNING with the name of the column."
+        );
 
     /// <summary>The value of <c>changes()</c>.</summary>
     /// <exception cref="InvalidOperationException">The value is unknown.</exception>
@@ -35,8 +38,8 @@ internal sealed class ConnectionMemory
     internal long? TotalChanges { get; private set; } = 0;
 
     /// <summary>Creates the exception for a function whose value is unknown.</summary>
-    internal static InvalidOperationException Lost(string function) => new(
-        $"{function} isn't known: the node was lost that had the connection's last transaction.");
+    internal static InvalidOperationException Lost(string function) =>
+        new($"{function} isn't known: the node was lost that had the connection's last transaction.");
 
     /// <summary>Records the effect of a statement that modifies rows.</summary>
     /// <param name="rows">The number of rows changed.</param>

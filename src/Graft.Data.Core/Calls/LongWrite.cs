@@ -11,7 +11,11 @@ namespace Graft.Data;
 /// <param name="timeout">The timeout for each of the transaction's calls.</param>
 /// <param name="memory">The connection state to update.</param>
 internal sealed class LongWrite(
-    Cluster cluster, SqlTransactionOptions options, TimeSpan timeout, ConnectionMemory memory)
+    Cluster cluster,
+    SqlTransactionOptions options,
+    TimeSpan timeout,
+    ConnectionMemory memory
+)
 {
     private const int AttemptsMax = 20;
 
@@ -35,14 +39,16 @@ internal sealed class LongWrite(
     }
 
     private async Task<AnswerPart> RunAsync(
-        SqlTransaction transaction, IReadOnlyList<SentStatement> statements, CancellationToken cancellation)
+        SqlTransaction transaction,
+        IReadOnlyList<SentStatement> statements,
+        CancellationToken cancellation
+    )
     {
         SqlStatement[] texts = [.. statements.Select(static each => each.Statement)];
         if (texts.Any(static each => each.ExpectedRowCount is not null))
         {
             // A request with expected row counts rolls itself back on failure and cannot contain savepoints.
-            SqlAnswer whole = await transaction.ExecuteAsync(
-                new SqlRequest(texts), Session.ReadBytesMax, cancellation);
+            SqlAnswer whole = await transaction.ExecuteAsync(new SqlRequest(texts), Session.ReadBytesMax, cancellation);
             if (whole.FirstFailure is null)
             {
                 await transaction.CommitAsync(default, CancellationToken.None);
@@ -54,9 +60,13 @@ internal sealed class LongWrite(
         // An error may come long after the first chunk. To detect one, end the request with a savepoint, which exists
         // only if all statements succeeded.
         SqlStream answer = await transaction.StreamAsync(
-            new SqlRequest([.. texts, AtomicCall.Begin]) { AllOrNothing = true }, cancellation);
+            new SqlRequest([.. texts, AtomicCall.Begin]) { AllOrNothing = true },
+            cancellation
+        );
         SqlAnswer mark = await transaction.ExecuteAsync(
-            new SqlRequest([ConnectionMemory.StateQuery, AtomicCall.End]), cancellation);
+            new SqlRequest([ConnectionMemory.StateQuery, AtomicCall.End]),
+            cancellation
+        );
         if (mark.FirstFailure is null)
         {
             await transaction.CommitAsync(default, CancellationToken.None);
@@ -72,10 +82,14 @@ internal sealed class LongWrite(
     /// retried.
     /// </summary>
     internal static IAsyncEnumerable<SqlAnswer> ReadCommittedAsync(
-        IAsyncEnumerable<SqlAnswer> pieces, CancellationToken cancellation) => AnswerPieces.OnFailureAsync(
+        IAsyncEnumerable<SqlAnswer> pieces,
+        CancellationToken cancellation
+    ) =>
+        AnswerPieces.OnFailureAsync(
             pieces,
             static lost => throw new UnknownOutcomeException(lost.Message, default) { IsAnswerLost = true },
-            cancellation);
+            cancellation
+        );
 
     // A placeholder for the savepoint statement, whose result is ignored.
     private static SentStatement MarkOf(SentStatement any) => any with { Bound = BoundStatement.Placeholder };

@@ -7,7 +7,10 @@ namespace Graft.Data;
 /// <param name="next">The pending fetch of the next chunk.</param>
 /// <param name="unwanted">Cancels the pending fetch.</param>
 internal sealed class RemainingChunks(
-    IAsyncEnumerator<SqlAnswer> pieces, Task<bool> next, CancellationTokenSource unwanted) : IAsyncDisposable
+    IAsyncEnumerator<SqlAnswer> pieces,
+    Task<bool> next,
+    CancellationTokenSource unwanted
+) : IAsyncDisposable
 {
     private Task<bool>? _next = next;
 

@@ -35,18 +35,19 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
     /// </summary>
     internal bool IsInTransaction { get; private set; }
 
-    private SqlTransactionOptions Options => new()
-    {
-        ForeignKeysOff = _foreignKeys == false,
+    private SqlTransactionOptions Options =>
+        new()
+        {
+            ForeignKeysOff = _foreignKeys == false,
 
-        // The transaction begins in the same call as its first statement.
-        IsDeferred = true,
+            // The transaction begins in the same call as its first statement.
+            IsDeferred = true,
 
-        // Allow slow transactions, as a local file does. If this process exits, the node keeps the transaction for this
-        // long.
-        IdleMax = TimeSpan.FromMinutes(2),
-        StepBudget = SqlRequest.StepBudgetMax,
-    };
+            // Allow slow transactions, as a local file does. If this process exits, the node keeps the transaction for this
+            // long.
+            IdleMax = TimeSpan.FromMinutes(2),
+            StepBudget = SqlRequest.StepBudgetMax,
+        };
 
     /// <summary>Converts a command timeout to a call timeout.</summary>
     /// <param name="seconds">The command timeout, or zero for no limit.</param>
@@ -155,7 +156,11 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
     /// <exception cref="GraftSqlException">A statement failed.</exception>
     /// <exception cref="GraftException">The cluster did not respond.</exception>
     internal async Task<IReadOnlyList<AnswerPart>> ExecuteAsync(
-        IReadOnlyList<BoundStatement> statements, bool isAtomic, TimeSpan timeout, CancellationToken cancellation)
+        IReadOnlyList<BoundStatement> statements,
+        bool isAtomic,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         cancellation.ThrowIfCancellationRequested();
         _timeout = timeout;
@@ -183,8 +188,8 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         {
             return await RunPartsAsync(statements, isAtomic, timeout, cancellation);
         }
-        catch (Exception failed) when (
-            !wasInTransaction && IsInTransaction && failed is not GraftSqlException { StatementIndex: not null })
+        catch (Exception failed)
+            when (!wasInTransaction && IsInTransaction && failed is not GraftSqlException { StatementIndex: not null })
         {
             // A retry of the command starts with the same BEGIN, so don't leave the transaction open.
             await AbandonAsync();
@@ -193,10 +198,14 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
     }
 
     private async Task<IReadOnlyList<AnswerPart>> RunPartsAsync(
-        IReadOnlyList<BoundStatement> statements, bool isAtomic, TimeSpan timeout, CancellationToken cancellation)
+        IReadOnlyList<BoundStatement> statements,
+        bool isAtomic,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         var parts = new List<AnswerPart>(1);
-        for (int at = 0; at < statements.Count;)
+        for (int at = 0; at < statements.Count; )
         {
             int end = at;
             while (end < statements.Count && !IsControl(statements[end]))
@@ -206,11 +215,14 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
 
             if (end > at)
             {
-                parts.Add(await RunAsync(
-                    end - at == statements.Count ? statements : [.. statements.Take(end).Skip(at)],
-                    isAtomic,
-                    timeout,
-                    cancellation));
+                parts.Add(
+                    await RunAsync(
+                        end - at == statements.Count ? statements : [.. statements.Take(end).Skip(at)],
+                        isAtomic,
+                        timeout,
+                        cancellation
+                    )
+                );
             }
             else
             {
@@ -248,9 +260,11 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         }
     }
 
-    private static AnswerPart Done(params IReadOnlyList<BoundStatement> statements) => new(
-        [.. statements.Select(static each => new SentStatement(each, []))],
-        new SqlAnswer([.. statements.Select(static (_, item) => new SqlChange(item, 0, 0))], 0, null));
+    private static AnswerPart Done(params IReadOnlyList<BoundStatement> statements) =>
+        new(
+            [.. statements.Select(static each => new SentStatement(each, []))],
+            new SqlAnswer([.. statements.Select(static (_, item) => new SqlChange(item, 0, 0))], 0, null)
+        );
 
     private static bool IsControl(BoundStatement statement) =>
         statement.Text.Kind is StatementKind.Begin or StatementKind.Commit or StatementKind.Rollback;
@@ -262,7 +276,11 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         && !statements.Skip(1).SkipLast(1).Any(static each => IsControl(each) || each.Text.IsForeignKeys);
 
     private async Task<AnswerPart> RunAsync(
-        IReadOnlyList<BoundStatement> statements, bool isAtomic, TimeSpan timeout, CancellationToken cancellation)
+        IReadOnlyList<BoundStatement> statements,
+        bool isAtomic,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         // PRAGMA foreign_keys is per-connection state. SQLite ignores it within a transaction
         // (https://sqlite.org/pragma.html#pragma_foreign_keys).
@@ -278,7 +296,8 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
             SqlValue[] value = [SqlValue.FromInteger(0)];
             return new AnswerPart(
                 [new SentStatement(question, [])],
-                new SqlAnswer([new SqlRows(0, [new SqlColumn("foreign_keys", "", "")], value, 0, 0)], 0, null));
+                new SqlAnswer([new SqlRows(0, [new SqlColumn("foreign_keys", "", "")], value, 0, 0)], 0, null)
+            );
         }
 
         IReadOnlyList<SentStatement> sent = Prepare(statements);
@@ -287,14 +306,22 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
             return Check(await RunWithinAsync(sent, isAtomic, cancellation));
         }
 
-        if (statements.All(static each =>
-            each is { Text.Kind: StatementKind.Read or StatementKind.Pragma, ExpectedRowCount: null }))
+        if (
+            statements.All(static each =>
+                each is { Text.Kind: StatementKind.Read or StatementKind.Pragma, ExpectedRowCount: null }
+            )
+        )
         {
             AnswerPart read = await ReadAsync(sent, timeout, cancellation);
-            bool isWrite = read.First.FirstFailure is { } failure
-                && ((failure.Code & 0xFF) == ReadOnly
-                    || (failure.Code != Interrupted
-                        && statements.Any(static each => each.Text.Kind == StatementKind.Pragma)));
+            bool isWrite =
+                read.First.FirstFailure is { } failure
+                && (
+                    (failure.Code & 0xFF) == ReadOnly
+                    || (
+                        failure.Code != Interrupted
+                        && statements.Any(static each => each.Text.Kind == StatementKind.Pragma)
+                    )
+                );
             if (!isWrite)
             {
                 return Check(read);
@@ -317,9 +344,11 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         _sendsRowId = false;
         foreach (BoundStatement statement in statements)
         {
-            sent.Add(statement.Text.SessionCalls.Count == 0
-                ? new SentStatement(statement, [])
-                : SentStatement.WithValues(statement, value => ValueOf(value, statement.Text.InsertsSeveralRows)));
+            sent.Add(
+                statement.Text.SessionCalls.Count == 0
+                    ? new SentStatement(statement, [])
+                    : SentStatement.WithValues(statement, value => ValueOf(value, statement.Text.InsertsSeveralRows))
+            );
             knowsChanges |= statement.Text.ChangesRows;
             knowsRow |= statement.Text.InsertsRows;
         }
@@ -339,8 +368,11 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
                 case SessionValue.TotalChanges:
                     string before = SentStatement.Write(
                         (knowsChanges ? totalBefore : memory.TotalChanges)
-                            ?? throw ConnectionMemory.Lost("total_changes()"));
-                    return !knowsChanges ? before : totalBefore == 0 ? null : $"({before}+total_changes())";
+                            ?? throw ConnectionMemory.Lost("total_changes()")
+                    );
+                    return !knowsChanges ? before
+                        : totalBefore == 0 ? null
+                        : $"({before}+total_changes())";
                 default:
                     return null;
             }
@@ -350,21 +382,26 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
     // Adds a parameter to the first statement that sets the initial value of last_insert_rowid()
     // (docs/internals/sqlite.md, D5).
     private IReadOnlyList<SqlStatement> WithLastRowId(IReadOnlyList<SqlStatement> statements) =>
-        !_sendsRowId ? statements :
-    [
-        statements[0] with
-        {
-            Parameters =
+        !_sendsRowId
+            ? statements
+            :
             [
-                .. statements[0].Parameters,
-                new SqlParameter("graft_last_insert_rowid", SqlValue.FromInteger(memory.LastRowId)),
-            ],
-        },
-        .. statements.Skip(1),
-    ];
+                statements[0] with
+                {
+                    Parameters =
+                    [
+                        .. statements[0].Parameters,
+                        new SqlParameter("graft_last_insert_rowid", SqlValue.FromInteger(memory.LastRowId)),
+                    ],
+                },
+                .. statements.Skip(1),
+            ];
 
     private async Task<AnswerPart> ReadAsync(
-        IReadOnlyList<SentStatement> statements, TimeSpan timeout, CancellationToken cancellation)
+        IReadOnlyList<SentStatement> statements,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         var query = new SqlQuery([.. statements.Select(static each => each.Statement)])
         {
@@ -376,13 +413,17 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
     }
 
     private async Task<AnswerPart> WriteAsync(
-        IReadOnlyList<SentStatement> statements, TimeSpan timeout, CancellationToken cancellation)
+        IReadOnlyList<SentStatement> statements,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         // The pragma applies to the rest of its request. VACUUM must be the only statement in a request.
         bool isAlone = statements is [{ Bound.Text.Kind: StatementKind.Vacuum }];
-        SqlStatement[] switches = _foreignKeys is { } areOn && !isAlone
-            ? [new SqlStatement($"PRAGMA foreign_keys={(areOn ? "ON" : "OFF")}")]
-            : [];
+        SqlStatement[] switches =
+            _foreignKeys is { } areOn && !isAlone
+                ? [new SqlStatement($"PRAGMA foreign_keys={(areOn ? "ON" : "OFF")}")]
+                : [];
         var request = new SqlRequest(WithLastRowId([.. switches, .. statements.Select(static each => each.Statement)]))
         {
             AllOrNothing = true,
@@ -394,7 +435,13 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
             // The request exceeded the default step budget. Retry with the maximum, which queues it with the other
             // expensive writes.
             answer = await cluster.WriteAsync(
-                request with { StepBudget = SqlRequest.StepBudgetMax }, timeout, cancellation);
+                request with
+                {
+                    StepBudget = SqlRequest.StepBudgetMax,
+                },
+                timeout,
+                cancellation
+            );
         }
 
         return answer.Refusal is { Code: TooBig }
@@ -403,7 +450,10 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
     }
 
     private async Task<AnswerPart> RunWithinAsync(
-        IReadOnlyList<SentStatement> statements, bool isAtomic, CancellationToken cancellation)
+        IReadOnlyList<SentStatement> statements,
+        bool isAtomic,
+        CancellationToken cancellation
+    )
     {
         if (_failure is not null)
         {
@@ -417,8 +467,10 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
             if (statements.Any(static each => each.Bound.ExpectedRowCount is not null))
             {
                 // A request with expected row counts rolls itself back on failure.
-                return new AnswerPart(statements, await _transaction.ExecuteAsync(
-                    new SqlRequest(texts), ReadBytesMax, cancellation));
+                return new AnswerPart(
+                    statements,
+                    await _transaction.ExecuteAsync(new SqlRequest(texts), ReadBytesMax, cancellation)
+                );
             }
 
             return isAtomic && statements.Count > 1
@@ -437,14 +489,18 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         SqlTransaction transaction,
         IReadOnlyList<SentStatement> statements,
         IReadOnlyList<SqlStatement> texts,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         SqlStream answer = await transaction.StreamAsync(new SqlRequest(texts) { AllOrNothing = true }, cancellation);
 
         // If part of the response is lost, the user sees a failure, so a later commit must not keep the statements'
         // effects.
         IAsyncEnumerable<SqlAnswer> pieces = AnswerPieces.OnFailureAsync(
-            answer.Pieces, _ => EndAsync(transaction), CancellationToken.None);
+            answer.Pieces,
+            _ => EndAsync(transaction),
+            CancellationToken.None
+        );
         AnswerPart part = await AnswerPart.TakeAsync(statements, answer with { Pieces = pieces });
         if (part is { Rest: not null, HasWritten: true })
         {
@@ -466,7 +522,9 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         else if (_isStateStale)
         {
             SqlAnswer answer = await transaction.ExecuteAsync(
-                new SqlRequest([ConnectionMemory.StateQuery]), CancellationToken.None);
+                new SqlRequest([ConnectionMemory.StateQuery]),
+                CancellationToken.None
+            );
             memory.Record(answer, _totalBefore);
             _isStateStale = false;
         }

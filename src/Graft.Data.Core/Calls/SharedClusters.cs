@@ -10,12 +10,17 @@ internal static class SharedClusters
     /// <summary>Returns the shared client for the given settings.</summary>
     /// <inheritdoc cref="ClusterSource.ConnectAsync" path="/exception"/>
     internal static async Task<Cluster> ConnectAsync(
-        GraftConnectionStringBuilder settings, CancellationToken cancellation)
+        GraftConnectionStringBuilder settings,
+        CancellationToken cancellation
+    )
     {
         while (true)
         {
             ClusterSource source = All.GetOrAdd(
-                settings.ConnectionString, static (_, settings) => new ClusterSource(settings), settings);
+                settings.ConnectionString,
+                static (_, settings) => new ClusterSource(settings),
+                settings
+            );
             try
             {
                 return await source.ConnectAsync(cancellation);

@@ -27,11 +27,15 @@ internal static class Telemetry
         advice: new InstrumentAdvice<double>
         {
             HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10],
-        });
+        }
+    );
 
     /// <summary>Runs a command and records its activity and duration if there are listeners.</summary>
     internal static async Task<T> ObserveAsync<T>(
-        Func<Task<T>> run, IReadOnlyList<BoundStatement> statements, NodeAddress server)
+        Func<Task<T>> run,
+        IReadOnlyList<BoundStatement> statements,
+        NodeAddress server
+    )
     {
         if (!Source.HasListeners() && !Duration.Enabled)
         {
@@ -85,7 +89,11 @@ internal static class Telemetry
     }
 
     private static void Describe(
-        Activity? activity, IReadOnlyList<BoundStatement> statements, string summary, NodeAddress server)
+        Activity? activity,
+        IReadOnlyList<BoundStatement> statements,
+        string summary,
+        NodeAddress server
+    )
     {
         if (activity is not { IsAllDataRequested: true })
         {
@@ -95,7 +103,9 @@ internal static class Telemetry
         activity.SetTag("db.system.name", System);
         activity.SetTag("db.query.summary", summary);
         activity.SetTag(
-            "db.query.text", string.Join("; ", statements.Select(static each => WithoutValues(each.Text.Sql))));
+            "db.query.text",
+            string.Join("; ", statements.Select(static each => WithoutValues(each.Text.Sql)))
+        );
         activity.SetTag("server.address", server.Host);
         activity.SetTag("server.port", server.Port);
         if (statements is [var only])

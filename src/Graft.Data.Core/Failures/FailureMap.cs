@@ -23,27 +23,33 @@ internal static class FailureMap
     /// The statement's index in its command, or null if the failure is not specific to a statement.
     /// </param>
     /// <param name="command">The command's index in its batch.</param>
-    internal static GraftSqlException Of(SqlFailure failure, int? statement = null, int command = 0) => Make(
-        failure.Code,
-        failure.Message,
-        failure.Code is TransactionConflictException.Code or Busy,
-        statement,
-        command,
-        failure.RowCountMismatch is { } mismatch
-            ? new RowCountMismatch(statement ?? 0, mismatch.Expected, mismatch.Actual)
-            : null);
+    internal static GraftSqlException Of(SqlFailure failure, int? statement = null, int command = 0) =>
+        Make(
+            failure.Code,
+            failure.Message,
+            failure.Code is TransactionConflictException.Code or Busy,
+            statement,
+            command,
+            failure.RowCountMismatch is { } mismatch
+                ? new RowCountMismatch(statement ?? 0, mismatch.Expected, mismatch.Actual)
+                : null
+        );
 
     /// <summary>Creates the exception for a failed call.</summary>
-    internal static GraftSqlException Of(Exception thrown) => thrown switch
-    {
-        TransactionRefusedException refused => Of(refused.Failure),
-        UnknownOutcomeException unknown => OfUnknown(unknown),
-        ReadFailedException read => Make(Busy, read.Message, read.Reason != RejectReason.Superseded),
-        RejectedException rejected => Make(CodeOf(rejected.Reason), rejected.Message, IsTransient(rejected.Reason)),
-        SqlFormatException unread => Make(
-            Error, $"This version of Graft.Data doesn't understand the cluster's answer. {unread.Message}", false),
-        _ => Make(Error, thrown.Message, false),
-    };
+    internal static GraftSqlException Of(Exception thrown) =>
+        thrown switch
+        {
+            TransactionRefusedException refused => Of(refused.Failure),
+            UnknownOutcomeException unknown => OfUnknown(unknown),
+            ReadFailedException read => Make(Busy, read.Message, read.Reason != RejectReason.Superseded),
+            RejectedException rejected => Make(CodeOf(rejected.Reason), rejected.Message, IsTransient(rejected.Reason)),
+            SqlFormatException unread => Make(
+                Error,
+                $"This version of Graft.Data doesn't understand the cluster's answer. {unread.Message}",
+                false
+            ),
+            _ => Make(Error, thrown.Message, false),
+        };
 
     private static GraftSqlException OfUnknown(UnknownOutcomeException unknown)
     {
@@ -57,18 +63,23 @@ internal static class FailureMap
             $"SQLite Error {InputOutput}: 'the outcome of write {unknown.Write} is unknown. {advice} "
                 + $"{unknown.Message}'.",
             InputOutput,
-            InputOutput) { UnknownWrite = unknown.Write };
+            InputOutput
+        )
+        {
+            UnknownWrite = unknown.Write,
+        };
     }
 
-    private static int CodeOf(RejectReason reason) => reason switch
-    {
-        RejectReason.DiskFull => Full,
-        RejectReason.TooLarge => TooBig,
-        RejectReason.Unauthorized => Authorization,
-        RejectReason.OtherCluster or RejectReason.NoSuchGroup or RejectReason.Removed => CannotOpen,
-        RejectReason.Malformed => Error,
-        _ => Busy,
-    };
+    private static int CodeOf(RejectReason reason) =>
+        reason switch
+        {
+            RejectReason.DiskFull => Full,
+            RejectReason.TooLarge => TooBig,
+            RejectReason.Unauthorized => Authorization,
+            RejectReason.OtherCluster or RejectReason.NoSuchGroup or RejectReason.Removed => CannotOpen,
+            RejectReason.Malformed => Error,
+            _ => Busy,
+        };
 
     private static bool IsTransient(RejectReason reason) => CodeOf(reason) == Busy;
 
@@ -79,7 +90,8 @@ internal static class FailureMap
         bool isSafeToRepeat,
         int? statement = null,
         int command = 0,
-        RowCountMismatch? mismatch = null) =>
+        RowCountMismatch? mismatch = null
+    ) =>
         new($"SQLite Error {code & 0xFF}: '{message}'.", code & 0xFF, code)
         {
             IsSafeToRepeat = isSafeToRepeat,

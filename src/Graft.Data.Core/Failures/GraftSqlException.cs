@@ -17,9 +17,7 @@ public sealed class GraftSqlException : SqliteException
     /// <param name="errorCode">SQLite's primary result code.</param>
     /// <param name="extendedErrorCode">SQLite's extended result code.</param>
     public GraftSqlException(string? message, int errorCode, int extendedErrorCode)
-        : base(message, errorCode, extendedErrorCode)
-    {
-    }
+        : base(message, errorCode, extendedErrorCode) { }
 
     /// <summary>
     /// Whether a retry is safe and may succeed, as after a transaction conflict or while the cluster had no leader.

@@ -24,9 +24,10 @@ internal static class FieldConversion
         [typeof(DateTime)] = static (rows, at) => rows.GetDateTime(at),
         [typeof(DateTimeOffset)] = static (rows, at) => rows.GetDateTimeOffset(at),
         [typeof(TimeSpan)] = static (rows, at) => rows.GetTimeSpan(at),
-        [typeof(DateOnly)] = static (rows, at) => rows.GetValue(at) is long or double
-            ? DateOnly.FromDateTime(rows.GetDateTime(at))
-            : DateOnly.Parse(rows.GetString(at), CultureInfo.InvariantCulture),
+        [typeof(DateOnly)] = static (rows, at) =>
+            rows.GetValue(at) is long or double
+                ? DateOnly.FromDateTime(rows.GetDateTime(at))
+                : DateOnly.Parse(rows.GetString(at), CultureInfo.InvariantCulture),
         [typeof(TimeOnly)] = static (rows, at) => TimeOnly.Parse(rows.GetString(at), CultureInfo.InvariantCulture),
     };
 

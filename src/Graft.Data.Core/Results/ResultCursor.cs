@@ -70,10 +70,11 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
     {
         try
         {
-            while (_rest is null && parts.Skip(_part + 1).All(static part => part.Rest is null)
-                && await NextResultAsync(CancellationToken.None))
-            {
-            }
+            while (
+                _rest is null
+                && parts.Skip(_part + 1).All(static part => part.Rest is null)
+                && await NextResultAsync(CancellationToken.None)
+            ) { }
         }
         catch (GraftSqlException)
         {
@@ -117,9 +118,7 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
             return;
         }
 
-        while (await ContinueAsync(cancellation))
-        {
-        }
+        while (await ContinueAsync(cancellation)) { }
 
         rows.End();
         Count(_piece.Results[_result]);

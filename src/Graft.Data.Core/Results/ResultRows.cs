@@ -74,7 +74,8 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
             [var only] => _ordinals[only],
             _ => throw new InvalidOperationException(
                 $"The name '{name}' is ambiguous between columns '{alike[0]}' and '{alike[1]}'. Specify one using its "
-                + "exact case."),
+                    + "exact case."
+            ),
         };
     }
 
@@ -101,7 +102,8 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
     /// declared type.
     /// </summary>
     [return: DynamicallyAccessedMembers(
-        DynamicallyAccessedMemberTypes.PublicProperties | DynamicallyAccessedMemberTypes.PublicFields)]
+        DynamicallyAccessedMemberTypes.PublicProperties | DynamicallyAccessedMemberTypes.PublicFields
+    )]
     internal Type GetFieldType(int ordinal)
     {
         SqlValueKind kind = Peek(ordinal).Kind;
@@ -111,14 +113,16 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
 
     /// <summary>Returns the .NET type for a SQLite storage class.</summary>
     [return: DynamicallyAccessedMembers(
-        DynamicallyAccessedMemberTypes.PublicProperties | DynamicallyAccessedMemberTypes.PublicFields)]
-    internal static Type TypeOf(SqlValueKind kind) => kind switch
-    {
-        SqlValueKind.Integer => typeof(long),
-        SqlValueKind.Real => typeof(double),
-        SqlValueKind.Text => typeof(string),
-        _ => typeof(byte[]),
-    };
+        DynamicallyAccessedMemberTypes.PublicProperties | DynamicallyAccessedMemberTypes.PublicFields
+    )]
+    internal static Type TypeOf(SqlValueKind kind) =>
+        kind switch
+        {
+            SqlValueKind.Integer => typeof(long),
+            SqlValueKind.Real => typeof(double),
+            SqlValueKind.Text => typeof(string),
+            _ => typeof(byte[]),
+        };
 
     /// <summary>
     /// Returns the likely storage class for a declared type: SQLite's affinity, except that NUMERIC maps to text.
@@ -161,8 +165,12 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
             ? only
             : checked((char)GetInt64(ordinal));
 
-    internal decimal GetDecimal(int ordinal) => decimal.Parse(
-        GetString(ordinal), NumberStyles.Number | NumberStyles.AllowExponent, CultureInfo.InvariantCulture);
+    internal decimal GetDecimal(int ordinal) =>
+        decimal.Parse(
+            GetString(ordinal),
+            NumberStyles.Number | NumberStyles.AllowExponent,
+            CultureInfo.InvariantCulture
+        );
 
     internal DateTime GetDateTime(int ordinal)
     {
@@ -175,13 +183,15 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
         return time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time;
     }
 
-    internal DateTimeOffset GetDateTimeOffset(int ordinal) => IsNumber(ordinal)
-        ? new DateTimeOffset(JulianDay.ToTime(GetDouble(ordinal)), TimeSpan.Zero)
-        : DateTimeOffset.Parse(GetString(ordinal), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
+    internal DateTimeOffset GetDateTimeOffset(int ordinal) =>
+        IsNumber(ordinal)
+            ? new DateTimeOffset(JulianDay.ToTime(GetDouble(ordinal)), TimeSpan.Zero)
+            : DateTimeOffset.Parse(GetString(ordinal), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
 
-    internal TimeSpan GetTimeSpan(int ordinal) => IsNumber(ordinal)
-        ? TimeSpan.FromDays(GetDouble(ordinal))
-        : TimeSpan.Parse(GetString(ordinal), CultureInfo.CurrentCulture);
+    internal TimeSpan GetTimeSpan(int ordinal) =>
+        IsNumber(ordinal)
+            ? TimeSpan.FromDays(GetDouble(ordinal))
+            : TimeSpan.Parse(GetString(ordinal), CultureInfo.CurrentCulture);
 
     internal Guid GetGuid(int ordinal)
     {
@@ -193,9 +203,8 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
 
     internal Stream GetStream(int ordinal) => new MemoryStream(GetBlob(ordinal), writable: false);
 
-    internal TextReader GetTextReader(int ordinal) => IsDBNull(ordinal)
-        ? new StringReader("")
-        : new StreamReader(GetStream(ordinal), Encoding.UTF8);
+    internal TextReader GetTextReader(int ordinal) =>
+        IsDBNull(ordinal) ? new StringReader("") : new StreamReader(GetStream(ordinal), Encoding.UTF8);
 
     internal long GetBytes(int ordinal, long dataOffset, byte[]? buffer, int bufferOffset, int length)
     {
@@ -283,9 +292,10 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
     private SqlValue NotNull(int ordinal) =>
         Current(ordinal) is { IsNull: false } value ? value : throw IsNull(ordinal);
 
-    private SqlValue Current(int ordinal) => _row < 0 || IsFinished
-        ? throw new InvalidOperationException("No data exists for the row/column.")
-        : _rows[_row][Check(ordinal)];
+    private SqlValue Current(int ordinal) =>
+        _row < 0 || IsFinished
+            ? throw new InvalidOperationException("No data exists for the row/column.")
+            : _rows[_row][Check(ordinal)];
 
     // Column types can be queried before the first row is read.
     private SqlValue Peek(int ordinal)
@@ -294,11 +304,14 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
         return IsFinished || _rows.Count == 0 ? SqlValue.Null : _rows[Math.Max(0, _row)][ordinal];
     }
 
-    private int Check(int ordinal) => ordinal >= 0 && ordinal < names.Count
-        ? ordinal
-        : throw new ArgumentOutOfRangeException(nameof(ordinal), ordinal, message: null);
+    private int Check(int ordinal) =>
+        ordinal >= 0 && ordinal < names.Count
+            ? ordinal
+            : throw new ArgumentOutOfRangeException(nameof(ordinal), ordinal, message: null);
 
-    private static InvalidOperationException IsNull(int ordinal) => new(
-        $"The data is NULL at ordinal {ordinal}. This method can't be called on NULL values. Check using IsDBNull "
-        + "before calling.");
+    private static InvalidOperationException IsNull(int ordinal) =>
+        new(
+            $"The data is NULL at ordinal {ordinal}. This method can't be called on NULL values. Check using IsDBNull "
+                + "before calling."
+        );
 }

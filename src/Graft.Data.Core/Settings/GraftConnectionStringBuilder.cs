@@ -17,9 +17,7 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
 #pragma warning restore CA1010
 {
     /// <summary>Creates an empty builder.</summary>
-    public GraftConnectionStringBuilder()
-    {
-    }
+    public GraftConnectionStringBuilder() { }
 
     /// <summary>Creates a builder from a connection string.</summary>
     /// <param name="connectionString">The connection string.</param>
@@ -119,7 +117,8 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
     /// </summary>
     public bool Tls
     {
-        get => Value(Keyword.Tls) as bool?
+        get =>
+            Value(Keyword.Tls) as bool?
             ?? (Text(Keyword.Authority) is not null || Text(Keyword.Certificate) is not null);
         set => Set(Keyword.Tls, value.ToString());
     }
@@ -189,16 +188,24 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
         return value is not null;
     }
 
-    private static Keyword Known(string keyword) => Keyword.Find(keyword) ?? throw new ArgumentException(
-        IsOfSqlite(keyword)
-            ? $"'{keyword}' belongs to Microsoft.Data.Sqlite. Say where the cluster is: Host=node1:8080,node2:8080."
-            : $"A connection string of Graft has no '{keyword}'. It may have: "
-                + $"{string.Join(", ", Keyword.All.Select(static each => each.Name))}.",
-        nameof(keyword));
+    private static Keyword Known(string keyword) =>
+        Keyword.Find(keyword)
+        ?? throw new ArgumentException(
+            IsOfSqlite(keyword)
+                ? $"'{keyword}' belongs to Microsoft.Data.Sqlite. Say where the cluster is: Host=node1:8080,node2:8080."
+                : $"A connection string of Graft has no '{keyword}'. It may have: "
+                    + $"{string.Join(", ", Keyword.All.Select(static each => each.Name))}.",
+            nameof(keyword)
+        );
 
     private static bool IsOfSqlite(string keyword) =>
-        keyword.Replace(" ", "", StringComparison.Ordinal).ToUpperInvariant() is
-            "DATASOURCE" or "FILENAME" or "MODE" or "CACHE" or "RECURSIVETRIGGERS" or "VFS";
+        keyword.Replace(" ", "", StringComparison.Ordinal).ToUpperInvariant()
+            is "DATASOURCE"
+                or "FILENAME"
+                or "MODE"
+                or "CACHE"
+                or "RECURSIVETRIGGERS"
+                or "VFS";
 
     private string? Text(Keyword keyword) => base.TryGetValue(keyword.Name, out object? text) ? (string)text : null;
 
@@ -216,7 +223,8 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
             throw new ArgumentException(
                 $"The value{shown} of '{keyword.Name}' in a connection string isn't what it has to be: "
                     + $"{keyword.Expected}.",
-                nameof(text));
+                nameof(text)
+            );
         }
         else
         {

@@ -13,10 +13,23 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
     internal const int DefaultPort = 8080;
 
     internal static readonly Keyword Host = new(
-        "Host", "addresses such as node1:8080,node2:8080", ReadHosts, "Server", "Hosts", "Servers");
+        "Host",
+        "addresses such as node1:8080,node2:8080",
+        ReadHosts,
+        "Server",
+        "Hosts",
+        "Servers"
+    );
 
     internal static readonly Keyword Username = new(
-        "Username", "a name", ReadText, "User Name", "User ID", "User", "UID");
+        "Username",
+        "a name",
+        ReadText,
+        "User Name",
+        "User ID",
+        "User",
+        "UID"
+    );
 
     internal static readonly Keyword Password = new("Password", "a password", ReadText, "PWD");
 
@@ -25,12 +38,16 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
     internal static readonly Keyword Consistency = new(
         "Consistency",
         string.Join(", ", Enum.GetNames<GraftConsistency>()),
-        static text => Enum.TryParse(text, ignoreCase: true, out GraftConsistency level) && Enum.IsDefined(level)
-            ? level
-            : null);
+        static text =>
+            Enum.TryParse(text, ignoreCase: true, out GraftConsistency level) && Enum.IsDefined(level) ? level : null
+    );
 
     internal static readonly Keyword MaxStaleness = new(
-        "Max Staleness", "seconds, such as 5 or 0.5", ReadSeconds, "MaxStaleness");
+        "Max Staleness",
+        "seconds, such as 5 or 0.5",
+        ReadSeconds,
+        "MaxStaleness"
+    );
 
     internal static readonly Keyword ForeignKeys = new("Foreign Keys", "True or False", ReadSwitch, "ForeignKeys");
 
@@ -40,33 +57,68 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
         ReadCount,
         "Command Timeout",
         "DefaultTimeout",
-        "CommandTimeout");
+        "CommandTimeout"
+    );
 
     internal static readonly Keyword ConnectTimeout = new(
-        "Connect Timeout", "whole seconds, above 0", ReadCount, "Timeout", "Connection Timeout", "ConnectTimeout");
+        "Connect Timeout",
+        "whole seconds, above 0",
+        ReadCount,
+        "Timeout",
+        "Connection Timeout",
+        "ConnectTimeout"
+    );
 
     internal static readonly Keyword Pooling = new("Pooling", "True or False", ReadSwitch);
 
     internal static readonly Keyword Tls = new("TLS", "True or False", ReadSwitch, "SSL", "Encrypt");
 
     internal static readonly Keyword Authority = new(
-        "Certificate Authority", "the path of a PEM file", ReadText, "Root Certificate", "CertificateAuthority");
+        "Certificate Authority",
+        "the path of a PEM file",
+        ReadText,
+        "Root Certificate",
+        "CertificateAuthority"
+    );
 
     internal static readonly Keyword Certificate = new(
-        "Client Certificate", "the path of a PEM or PFX file", ReadText, "SSL Certificate", "ClientCertificate");
+        "Client Certificate",
+        "the path of a PEM or PFX file",
+        ReadText,
+        "SSL Certificate",
+        "ClientCertificate"
+    );
 
     internal static readonly Keyword Key = new(
-        "Client Key", "the path of a PEM file", ReadText, "SSL Key", "ClientKey");
+        "Client Key",
+        "the path of a PEM file",
+        ReadText,
+        "SSL Key",
+        "ClientKey"
+    );
 
     /// <summary>All keywords, in connection string order.</summary>
     internal static IReadOnlyList<Keyword> All { get; } =
     [
-        Host, Username, Password, Token, Consistency, MaxStaleness, ForeignKeys, DefaultTimeout, ConnectTimeout, Tls,
-        Authority, Certificate, Key, Pooling,
+        Host,
+        Username,
+        Password,
+        Token,
+        Consistency,
+        MaxStaleness,
+        ForeignKeys,
+        DefaultTimeout,
+        ConnectTimeout,
+        Tls,
+        Authority,
+        Certificate,
+        Key,
+        Pooling,
     ];
 
-    private static readonly Dictionary<string, Keyword> ByName = All
-        .SelectMany(static keyword => keyword.Others.Append(keyword.Name).Select(name => (name, keyword)))
+    private static readonly Dictionary<string, Keyword> ByName = All.SelectMany(static keyword =>
+            keyword.Others.Append(keyword.Name).Select(name => (name, keyword))
+        )
         .ToDictionary(static pair => pair.name, static pair => pair.keyword, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Finds a keyword by its name or an alias.</summary>
@@ -88,7 +140,7 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
 
     private static object? ReadSeconds(string text) =>
         double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
-            && seconds <= TimeSpan.MaxValue.TotalSeconds / 2
+        && seconds <= TimeSpan.MaxValue.TotalSeconds / 2
             ? TimeSpan.FromSeconds(seconds)
             : null;
 

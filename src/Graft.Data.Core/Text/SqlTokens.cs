@@ -50,16 +50,19 @@ internal ref struct SqlTokens(ReadOnlySpan<char> sql)
     }
 
     // Numbers and parameters span several of the lexer's tokens.
-    private readonly (SqlTokenKind Kind, int End) Read(char first) => first switch
-    {
-        '\'' or '"' or '`' or '[' => (SqlTokenKind.Quoted, End),
-        '?' => (SqlTokenKind.Parameter, EndOfDigits()),
-        ':' or '@' or '$' when Start + 1 < _sql.Length && SqlLexer.IsOfWord(_sql[Start + 1]) =>
-            (SqlTokenKind.Parameter, EndOfName()),
-        _ when char.IsAsciiDigit(first) => (SqlTokenKind.Other, EndOfNumber()),
-        _ when SqlLexer.IsOfWord(first) => (SqlTokenKind.Word, End),
-        _ => (SqlTokenKind.Other, End),
-    };
+    private readonly (SqlTokenKind Kind, int End) Read(char first) =>
+        first switch
+        {
+            '\'' or '"' or '`' or '[' => (SqlTokenKind.Quoted, End),
+            '?' => (SqlTokenKind.Parameter, EndOfDigits()),
+            ':' or '@' or '$' when Start + 1 < _sql.Length && SqlLexer.IsOfWord(_sql[Start + 1]) => (
+                SqlTokenKind.Parameter,
+                EndOfName()
+            ),
+            _ when char.IsAsciiDigit(first) => (SqlTokenKind.Other, EndOfNumber()),
+            _ when SqlLexer.IsOfWord(first) => (SqlTokenKind.Word, End),
+            _ => (SqlTokenKind.Other, End),
+        };
 
     // For example, ?1.
     private readonly int EndOfDigits()
@@ -89,8 +92,13 @@ internal ref struct SqlTokens(ReadOnlySpan<char> sql)
             at = SqlLexer.EndOfWord(_sql, at + 2);
         }
 
-        if (_sql[Start] == '$' && at < _sql.Length && _sql[at] == '('
-            && _sql[at..].IndexOfAny(EndsOfSuffix) is > 0 and var close && _sql[at + close] == ')')
+        if (
+            _sql[Start] == '$'
+            && at < _sql.Length
+            && _sql[at] == '('
+            && _sql[at..].IndexOfAny(EndsOfSuffix) is > 0 and var close
+            && _sql[at + close] == ')'
+        )
         {
             at += close + 1;
         }

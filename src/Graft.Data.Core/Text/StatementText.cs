@@ -184,10 +184,16 @@ internal sealed class StatementText
             get
             {
                 int at = IsExplain ? 1 : 0;
-                return _words.Count > at + 1 && _words[at] == "CREATE"
-                    && (_words[at + 1] == "TRIGGER"
-                        || (_words[at + 1] is "TEMP" or "TEMPORARY" && _words.Count > at + 2
-                            && _words[at + 2] == "TRIGGER"));
+                return _words.Count > at + 1
+                    && _words[at] == "CREATE"
+                    && (
+                        _words[at + 1] == "TRIGGER"
+                        || (
+                            _words[at + 1] is "TEMP" or "TEMPORARY"
+                            && _words.Count > at + 2
+                            && _words[at + 2] == "TRIGGER"
+                        )
+                    );
             }
         }
 
@@ -202,14 +208,21 @@ internal sealed class StatementText
                 _ => "'",
             };
 
-            _depth += text == "(" ? 1 : text == ")" ? -1 : 0;
+            _depth +=
+                text == "(" ? 1
+                : text == ")" ? -1
+                : 0;
             if (token.Kind == SqlTokenKind.Parameter)
             {
                 AddParameter(token.Text.ToString());
             }
 
-            if (_target.Length == 0 && _last is "FROM" or "INTO" or "UPDATE" or "TABLE" or "EXISTS"
-                && token.Kind is SqlTokenKind.Word or SqlTokenKind.Quoted && text is not ("IF" or "OR"))
+            if (
+                _target.Length == 0
+                && _last is "FROM" or "INTO" or "UPDATE" or "TABLE" or "EXISTS"
+                && token.Kind is SqlTokenKind.Word or SqlTokenKind.Quoted
+                && text is not ("IF" or "OR")
+            )
             {
                 _target = token.Text.Trim(Quotes).ToString();
             }
@@ -221,34 +234,47 @@ internal sealed class StatementText
 
             _copiesRows |= _depth == 0 && text == "AS" && _words.Contains("TABLE");
             _hasValues |= _depth == 0 && text == "VALUES";
-            _hasSeveralRows |= (_depth == 0 && text == "SELECT")
-                || (_hasValues && _depth == 1 && text == "(" && _last == ",");
+            _hasSeveralRows |=
+                (_depth == 0 && text == "SELECT") || (_hasValues && _depth == 1 && text == "(" && _last == ",");
             Decide(text);
             FindCall(text, token);
             (_beforeLast, _last) = (_last, text);
         }
 
-        internal StatementText Take(string sql, int end) => new(sql[_start..end].TrimEnd())
-        {
-            Kind = Kind(),
-            Operation = First,
-            Target = _target,
-            IsExplain = IsExplain,
-            ChangesRows = _writes || First is "INSERT" or "REPLACE" or "UPDATE" or "DELETE",
-            InsertsRows = _inserts || First is "INSERT" or "REPLACE",
-            InsertsSeveralRows = (_inserts || First is "INSERT" or "REPLACE") && _hasSeveralRows,
-            Parameters = _parameters,
-            MixesPrefixes = _parameters.Exists(name => name[0] != _parameters[0][0]),
+        internal StatementText Take(string sql, int end) =>
+            new(sql[_start..end].TrimEnd())
+            {
+                Kind = Kind(),
+                Operation = First,
+                Target = _target,
+                IsExplain = IsExplain,
+                ChangesRows = _writes || First is "INSERT" or "REPLACE" or "UPDATE" or "DELETE",
+                InsertsRows = _inserts || First is "INSERT" or "REPLACE",
+                InsertsSeveralRows = (_inserts || First is "INSERT" or "REPLACE") && _hasSeveralRows,
+                Parameters = _parameters,
+                MixesPrefixes = _parameters.Exists(name => name[0] != _parameters[0][0]),
 
-            // Triggers, views and default values store their SQL and evaluate the function each time, so leave their
-            // calls alone.
-            SessionCalls = First == "CREATE" && !_copiesRows ? []
-                : [.. _calls.Select(call => call with { Start = call.Start - _start, End = call.End - _start })],
-            IsForeignKeys = KeysAt() > 0,
-            ForeignKeys = KeysAt() is > 0 and var at && _words.Count > at + 2 && _words[at + 1] is "=" or "("
-                ? _words[at + 2] is not ("OFF" or "NO" or "FALSE" or "0")
-                : null,
-        };
+                // Triggers, views and default values store their SQL and evaluate the function each time, so leave their
+                // calls alone.
+                SessionCalls =
+                    First == "CREATE" && !_copiesRows
+                        ? []
+                        :
+                        [
+                            .. _calls.Select(call =>
+                                call with
+                                {
+                                    Start = call.Start - _start,
+                                    End = call.End - _start,
+                                }
+                            ),
+                        ],
+                IsForeignKeys = KeysAt() > 0,
+                ForeignKeys =
+                    KeysAt() is > 0 and var at && _words.Count > at + 2 && _words[at + 1] is "=" or "("
+                        ? _words[at + 2] is not ("OFF" or "NO" or "FALSE" or "0")
+                        : null,
+            };
 
         private void AddParameter(string name)
         {
@@ -258,31 +284,38 @@ internal sealed class StatementText
             }
         }
 
-        private static SessionValue? ValueOf(string name) => name switch
-        {
-            "LAST_INSERT_ROWID" => SessionValue.LastRowId,
-            "CHANGES" => SessionValue.Changes,
-            "TOTAL_CHANGES" => SessionValue.TotalChanges,
-            _ => null,
-        };
+        private static SessionValue? ValueOf(string name) =>
+            name switch
+            {
+                "LAST_INSERT_ROWID" => SessionValue.LastRowId,
+                "CHANGES" => SessionValue.Changes,
+                "TOTAL_CHANGES" => SessionValue.TotalChanges,
+                _ => null,
+            };
 
-        private StatementKind Kind() => First switch
-        {
-            "SELECT" or "VALUES" or "EXPLAIN" => StatementKind.Read,
-            "WITH" => _writes ? StatementKind.Write : StatementKind.Read,
-            "PRAGMA" => StatementKind.Pragma,
-            "VACUUM" => StatementKind.Vacuum,
-            "BEGIN" => StatementKind.Begin,
-            "COMMIT" or "END" => StatementKind.Commit,
-            "ROLLBACK" when !_words.Contains("TO") => StatementKind.Rollback,
-            _ => StatementKind.Write,
-        };
+        private StatementKind Kind() =>
+            First switch
+            {
+                "SELECT" or "VALUES" or "EXPLAIN" => StatementKind.Read,
+                "WITH" => _writes ? StatementKind.Write : StatementKind.Read,
+                "PRAGMA" => StatementKind.Pragma,
+                "VACUUM" => StatementKind.Vacuum,
+                "BEGIN" => StatementKind.Begin,
+                "COMMIT" or "END" => StatementKind.Commit,
+                "ROLLBACK" when !_words.Contains("TO") => StatementKind.Rollback,
+                _ => StatementKind.Write,
+            };
 
         // After common table expressions, the first of these keywords outside parentheses determines the operation.
         private void Decide(string text)
         {
-            if (!_isDecided && _depth == 0 && _words.Count > 1 && First == "WITH"
-                && text is "SELECT" or "VALUES" or "INSERT" or "REPLACE" or "UPDATE" or "DELETE")
+            if (
+                !_isDecided
+                && _depth == 0
+                && _words.Count > 1
+                && First == "WITH"
+                && text is "SELECT" or "VALUES" or "INSERT" or "REPLACE" or "UPDATE" or "DELETE"
+            )
             {
                 (_isDecided, _writes) = (true, text is not ("SELECT" or "VALUES"));
                 _inserts = text is "INSERT" or "REPLACE";

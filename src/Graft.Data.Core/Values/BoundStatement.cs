@@ -35,16 +35,20 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
         GraftParameterCollection? parameters,
         IReadOnlyList<int?>? expected = null,
         int command = 0,
-        ChangedRows? changed = null)
+        ChangedRows? changed = null
+    )
     {
         ParameterNames names = new(parameters);
-        return statements.Select((statement, index) => Bind(statement, names) with
-        {
-            Index = index,
-            Command = command,
-            Changed = changed,
-            ExpectedRowCount = index < expected?.Count ? expected[index] : null,
-        });
+        return statements.Select(
+            (statement, index) =>
+                Bind(statement, names) with
+                {
+                    Index = index,
+                    Command = command,
+                    Changed = changed,
+                    ExpectedRowCount = index < expected?.Count ? expected[index] : null,
+                }
+        );
     }
 
     /// <summary>Binds parameter values to a statement.</summary>
@@ -93,7 +97,8 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
             {
                 IEnumerable<string> missing = text.Parameters.Where(each => !bound.ContainsKey(each));
                 throw new InvalidOperationException(
-                    $"Must add values for the following parameters: {string.Join(", ", missing)}");
+                    $"Must add values for the following parameters: {string.Join(", ", missing)}"
+                );
             }
         }
 
@@ -105,8 +110,7 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
         name[0] == '?' && int.TryParse(name.AsSpan(1), CultureInfo.InvariantCulture, out int number) ? number : 0;
 
     // Parameter names are sent without their prefix.
-    private static void Add(
-        List<SqlParameter> values, string name, in SqlValue value, bool mayRepeat, ref int unnamed)
+    private static void Add(List<SqlParameter> values, string name, in SqlValue value, bool mayRepeat, ref int unnamed)
     {
         if (name[0] == '?')
         {
@@ -129,7 +133,8 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
         {
             throw new InvalidOperationException(
                 $"The statement has several parameters named '{plain}' that differ in their first sign. They need the "
-                + "same value, or different names.");
+                    + "same value, or different names."
+            );
         }
     }
 }

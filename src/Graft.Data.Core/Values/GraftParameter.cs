@@ -14,9 +14,7 @@ public sealed class GraftParameter : DbParameter
     private int? _size;
 
     /// <summary>Creates a parameter without a name or value.</summary>
-    public GraftParameter()
-    {
-    }
+    public GraftParameter() { }
 
     /// <summary>Creates a parameter with a value.</summary>
     /// <param name="name">The name in the SQL text, such as <c>@id</c>. The prefix is optional.</param>
@@ -81,7 +79,13 @@ public sealed class GraftParameter : DbParameter
     /// <summary>Gets or sets the number of characters or bytes to truncate the value to, or −1 for no limit.</summary>
     public override int Size
     {
-        get => _size ?? (Value is string text ? text.Length : Value is byte[] bytes ? bytes.Length : 0);
+        get =>
+            _size
+            ?? (
+                Value is string text ? text.Length
+                : Value is byte[] bytes ? bytes.Length
+                : 0
+            );
         set
         {
             ArgumentOutOfRangeException.ThrowIfLessThan(value, -1);
@@ -114,7 +118,8 @@ public sealed class GraftParameter : DbParameter
     /// <exception cref="InvalidOperationException">
     /// The value is not set or has no corresponding SQLite type.
     /// </exception>
-    internal SqlValue ToSqlValue() => Value is null
-        ? throw new InvalidOperationException("Value must be set.")
-        : ParameterValue.Convert(Value, _type, _size);
+    internal SqlValue ToSqlValue() =>
+        Value is null
+            ? throw new InvalidOperationException("Value must be set.")
+            : ParameterValue.Convert(Value, _type, _size);
 }

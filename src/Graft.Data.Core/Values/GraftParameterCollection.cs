@@ -9,9 +9,7 @@ public sealed class GraftParameterCollection : DbParameterCollection, IReadOnlyL
 {
     private readonly List<GraftParameter> _parameters = [];
 
-    internal GraftParameterCollection()
-    {
-    }
+    internal GraftParameterCollection() { }
 
     /// <inheritdoc/>
     public override int Count => _parameters.Count;
@@ -140,11 +138,13 @@ public sealed class GraftParameterCollection : DbParameterCollection, IReadOnlyL
         return (GraftParameter)value;
     }
 
-    private int Find(string parameterName) => IndexOf(parameterName) is >= 0 and var index
-        ? index
+    private int Find(string parameterName) =>
+        IndexOf(parameterName) is >= 0 and var index
+            ? index
 #pragma warning disable CA2201, MA0012 // Matches the exception of Microsoft.Data.Sqlite.
-        : throw new IndexOutOfRangeException(
-            $"A GraftParameter with ParameterName '{parameterName}' is not contained by this "
-            + "GraftParameterCollection.");
+            : throw new IndexOutOfRangeException(
+                $"A GraftParameter with ParameterName '{parameterName}' is not contained by this "
+                    + "GraftParameterCollection."
+            );
 #pragma warning restore CA2201, MA0012
 }

@@ -43,13 +43,17 @@ internal sealed class ParameterNames
             return isWhole ? whole.Parameter : null;
         }
 
-        if (statement.MixesPrefixes
-            && statement.Parameters.Count(
-                each => Prefixes.Contains(each[0]) && each.AsSpan(1).SequenceEqual(name.AsSpan(1))) > 1)
+        if (
+            statement.MixesPrefixes
+            && statement.Parameters.Count(each =>
+                Prefixes.Contains(each[0]) && each.AsSpan(1).SequenceEqual(name.AsSpan(1))
+            ) > 1
+        )
         {
             throw new InvalidOperationException(
                 $"Cannot bind the value for parameter '{name[1..]}' because multiple matching parameters were found in "
-                + $"the command text. Specify the parameter name with the symbol prefix, e.g. '@{name[1..]}'.");
+                    + $"the command text. Specify the parameter name with the symbol prefix, e.g. '@{name[1..]}'."
+            );
         }
 
         return isWhole && whole.Place > bare.Place ? whole.Parameter : bare.Parameter;

@@ -9,15 +9,25 @@ internal static class ParameterValue
 {
     /// <summary>Returns the default SQLite type for a value.</summary>
     /// <exception cref="InvalidOperationException">The value has no corresponding SQLite type.</exception>
-    internal static SqliteType TypeOf(object? value) => Plain(value) switch
-    {
-        null or DBNull or char or DateTime or DateTimeOffset or DateOnly or TimeOnly or decimal or Guid or string
+    internal static SqliteType TypeOf(object? value) =>
+        Plain(value) switch
+        {
+            null
+            or DBNull
+            or char
+            or DateTime
+            or DateTimeOffset
+            or DateOnly
+            or TimeOnly
+            or decimal
+            or Guid
+            or string
             or TimeSpan => SqliteType.Text,
-        bool or byte or sbyte or short or ushort or int or uint or long or ulong => SqliteType.Integer,
-        double or float => SqliteType.Real,
-        byte[] => SqliteType.Blob,
-        var other => throw Unknown(other),
-    };
+            bool or byte or sbyte or short or ushort or int or uint or long or ulong => SqliteType.Integer,
+            double or float => SqliteType.Real,
+            byte[] => SqliteType.Blob,
+            var other => throw Unknown(other),
+        };
 
     /// <summary>Converts a value.</summary>
     /// <param name="value">The value.</param>
@@ -57,25 +67,30 @@ internal static class ParameterValue
             TimeOnly time when isReal => Real(JulianDay.Of(time)),
             TimeOnly time => Text(
                 Truncate(
-                    Format(time, time.Ticks % TimeSpan.TicksPerSecond == 0 ? "HH:mm:ss" : "HH:mm:ss.fffffff"), size)),
+                    Format(time, time.Ticks % TimeSpan.TicksPerSecond == 0 ? "HH:mm:ss" : "HH:mm:ss.fffffff"),
+                    size
+                )
+            ),
             TimeSpan span when isReal => Real(span.TotalDays),
             TimeSpan span => Text(Truncate(span.ToString("c"), size)),
             var other => throw Unknown(other),
         };
     }
 
-    private static object? Plain(object? value) => value is Enum
-        ? System.Convert.ChangeType(value, Enum.GetUnderlyingType(value.GetType()), CultureInfo.InvariantCulture)
-        : value;
+    private static object? Plain(object? value) =>
+        value is Enum
+            ? System.Convert.ChangeType(value, Enum.GetUnderlyingType(value.GetType()), CultureInfo.InvariantCulture)
+            : value;
 
     private static string Format(IFormattable value, string format) =>
         value.ToString(format, CultureInfo.InvariantCulture);
 
     private static SqlValue Text(string text) => SqlValue.FromText(text);
 
-    private static SqlValue Real(double real) => double.IsNaN(real)
-        ? throw new InvalidOperationException("Cannot store 'NaN' values.")
-        : SqlValue.FromReal(real);
+    private static SqlValue Real(double real) =>
+        double.IsNaN(real)
+            ? throw new InvalidOperationException("Cannot store 'NaN' values.")
+            : SqlValue.FromReal(real);
 
     private static string Truncate(string text, int? size) =>
         size is >= 0 and var most && text.Length > most ? text[..most] : text;

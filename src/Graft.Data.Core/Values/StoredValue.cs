@@ -13,44 +13,48 @@ internal static class StoredValue
     private const int Digits = 17;
 
     /// <summary>Converts to an integer. Parses the numeric prefix of text or a blob, and truncates a double.</summary>
-    internal static long ToInteger(in SqlValue value) => value.Kind switch
-    {
-        SqlValueKind.Integer => value.Integer,
-        SqlValueKind.Real => value.Real switch
+    internal static long ToInteger(in SqlValue value) =>
+        value.Kind switch
         {
-            <= long.MinValue => long.MinValue,
-            >= long.MaxValue => long.MaxValue,
-            var real => (long)real,
-        },
-        SqlValueKind.Text or SqlValueKind.Blob => ReadInteger(value.Bytes.Span),
-        _ => 0,
-    };
+            SqlValueKind.Integer => value.Integer,
+            SqlValueKind.Real => value.Real switch
+            {
+                <= long.MinValue => long.MinValue,
+                >= long.MaxValue => long.MaxValue,
+                var real => (long)real,
+            },
+            SqlValueKind.Text or SqlValueKind.Blob => ReadInteger(value.Bytes.Span),
+            _ => 0,
+        };
 
     /// <summary>Converts to a double. Parses the numeric prefix of text or a blob.</summary>
-    internal static double ToReal(in SqlValue value) => value.Kind switch
-    {
-        SqlValueKind.Real => value.Real,
-        SqlValueKind.Integer => value.Integer,
-        SqlValueKind.Text or SqlValueKind.Blob => ReadReal(value.Bytes.Span),
-        _ => 0,
-    };
+    internal static double ToReal(in SqlValue value) =>
+        value.Kind switch
+        {
+            SqlValueKind.Real => value.Real,
+            SqlValueKind.Integer => value.Integer,
+            SqlValueKind.Text or SqlValueKind.Blob => ReadReal(value.Bytes.Span),
+            _ => 0,
+        };
 
     /// <summary>Converts to a string.</summary>
-    internal static string ToText(in SqlValue value) => value.Kind switch
-    {
-        SqlValueKind.Text or SqlValueKind.Blob => Encoding.UTF8.GetString(value.Bytes.Span),
-        SqlValueKind.Integer => value.Integer.ToString(CultureInfo.InvariantCulture),
-        SqlValueKind.Real => ToText(value.Real),
-        _ => "",
-    };
+    internal static string ToText(in SqlValue value) =>
+        value.Kind switch
+        {
+            SqlValueKind.Text or SqlValueKind.Blob => Encoding.UTF8.GetString(value.Bytes.Span),
+            SqlValueKind.Integer => value.Integer.ToString(CultureInfo.InvariantCulture),
+            SqlValueKind.Real => ToText(value.Real),
+            _ => "",
+        };
 
     /// <summary>Converts to bytes. A number yields the bytes of its text form.</summary>
-    internal static byte[] ToBlob(in SqlValue value) => value.Kind switch
-    {
-        SqlValueKind.Text or SqlValueKind.Blob => value.Bytes.ToArray(),
-        SqlValueKind.Null => [],
-        _ => Encoding.UTF8.GetBytes(ToText(value)),
-    };
+    internal static byte[] ToBlob(in SqlValue value) =>
+        value.Kind switch
+        {
+            SqlValueKind.Text or SqlValueKind.Blob => value.Bytes.ToArray(),
+            SqlValueKind.Null => [],
+            _ => Encoding.UTF8.GetBytes(ToText(value)),
+        };
 
     /// <summary>
     /// Formats a double as SQLite does: always with a decimal point, and with an exponent if it is very large or small.

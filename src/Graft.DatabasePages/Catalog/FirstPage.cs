@@ -15,8 +15,7 @@ internal static class FirstPage
 
     private static ReadOnlySpan<byte> Magic => "SQLite format 3\0"u8;
 
-    internal static bool IsPageSize(int bytes) =>
-        bytes is >= PageSizeMin and <= PageSizeMax && int.IsPow2(bytes);
+    internal static bool IsPageSize(int bytes) => bytes is >= PageSizeMin and <= PageSizeMax && int.IsPow2(bytes);
 
     /// <summary>
     /// Returns the database size in pages from the header, or null if this is not the first page of a database with

@@ -70,7 +70,10 @@ internal sealed class PageCatalog
             return new PageAnswer(
                 PageVerdict.Refused,
                 string.Create(
-                    CultureInfo.InvariantCulture, $"Run {known.Run} never began. Run {Run.Number} is the last one."));
+                    CultureInfo.InvariantCulture,
+                    $"Run {known.Run} never began. Run {Run.Number} is the last one."
+                )
+            );
         }
 
         if (isEnd)
@@ -98,7 +101,10 @@ internal sealed class PageCatalog
             return new PageAnswer(
                 PageVerdict.Refused,
                 string.Create(
-                    CultureInfo.InvariantCulture, $"Transaction {known.Number} of '{known.Database}' {wrong}."))
+                    CultureInfo.InvariantCulture,
+                    $"Transaction {known.Number} of '{known.Database}' {wrong}."
+                )
+            )
             {
                 IsDropped = isDropped,
             };
@@ -130,8 +136,7 @@ internal sealed class PageCatalog
     private string? Validate(in PageCommand command, out OpenCommit so)
     {
         OpenCommit? open = command.Part == 0 ? null : _open.GetValueOrDefault(command.Database);
-        so = new OpenCommit(
-            command.Number, command.Part + 1, command.PageSize, command.Size, open?.SizeInHeader);
+        so = new OpenCommit(command.Number, command.Part + 1, command.PageSize, command.Size, open?.SizeInHeader);
         PageDatabase? database = _databases.GetValueOrDefault(command.Database);
         if (command.Part != 0 && open != so with { Parts = command.Part })
         {
@@ -143,8 +148,7 @@ internal sealed class PageCatalog
             return $"comes behind transaction {database.Last.Number}";
         }
 
-        if (!FirstPage.IsPageSize(command.PageSize)
-            || (database is not null && database.PageSize != command.PageSize))
+        if (!FirstPage.IsPageSize(command.PageSize) || (database is not null && database.PageSize != command.PageSize))
         {
             return $"has pages of {command.PageSize} bytes, and the database has {database?.PageSize ?? 0}";
         }
@@ -201,9 +205,9 @@ internal sealed class PageCatalog
         }
 
         return so.SizeInHeader is { } said && said != command.Size
-            ? $"leaves {command.Size} pages, and its first page says {said}"
+                ? $"leaves {command.Size} pages, and its first page says {said}"
             : so.SizeInHeader is null && database?.Size != command.Size
                 ? $"changes the size from {database?.Size ?? 0} to {command.Size} pages without the first page"
-                : null;
+            : null;
     }
 }

@@ -16,14 +16,16 @@ internal readonly record struct PageAnswer(PageVerdict Verdict, string Reason = 
     private static readonly byte[] Done = [(byte)PageVerdict.Done];
     private static readonly byte[] RunIsOver = [(byte)PageVerdict.RunIsOver];
 
-    internal ReadOnlyMemory<byte> Encode() => Verdict switch
-    {
-        PageVerdict.Done => Done,
-        PageVerdict.RunIsOver => RunIsOver,
-        _ => (byte[])[(byte)Verdict, .. Encoding.UTF8.GetBytes(Reason)],
-    };
+    internal ReadOnlyMemory<byte> Encode() =>
+        Verdict switch
+        {
+            PageVerdict.Done => Done,
+            PageVerdict.RunIsOver => RunIsOver,
+            _ => (byte[])[(byte)Verdict, .. Encoding.UTF8.GetBytes(Reason)],
+        };
 
-    internal static PageAnswer Read(ReadOnlySpan<byte> from) => from.Length == 0
-        ? new PageAnswer(PageVerdict.Refused, "The state machine gave no answer.")
-        : new PageAnswer((PageVerdict)from[0], Encoding.UTF8.GetString(from[1..]));
+    internal static PageAnswer Read(ReadOnlySpan<byte> from) =>
+        from.Length == 0
+            ? new PageAnswer(PageVerdict.Refused, "The state machine gave no answer.")
+            : new PageAnswer((PageVerdict)from[0], Encoding.UTF8.GetString(from[1..]));
 }

@@ -13,7 +13,15 @@ namespace Graft.DatabasePages;
 /// <param name="Size">The database size in pages after the transaction.</param>
 /// <param name="Pages">The pages.</param>
 internal readonly record struct PageCommand(
-    PageCommandKind Kind, ulong Run, string Database, ulong Number, int Part, int PageSize, uint Size, PageSet Pages)
+    PageCommandKind Kind,
+    ulong Run,
+    string Database,
+    ulong Number,
+    int Part,
+    int PageSize,
+    uint Size,
+    PageSet Pages
+)
 {
     internal const int NameBytesMax = byte.MaxValue;
 
@@ -87,14 +95,25 @@ internal readonly record struct PageCommand(
         {
             return from.Length == EndRunBytes
                 ? new PageCommand(
-                    kind, BinaryPrimitives.ReadUInt64LittleEndian(from[BeginRunBytes..]), "", 0, 0, 0, 0, default)
+                    kind,
+                    BinaryPrimitives.ReadUInt64LittleEndian(from[BeginRunBytes..]),
+                    "",
+                    0,
+                    0,
+                    0,
+                    0,
+                    default
+                )
                 : null;
         }
 
-        if (from.Length < HeadBytes || from.Length < HeadBytes + from[30]
+        if (
+            from.Length < HeadBytes
+            || from.Length < HeadBytes + from[30]
             || kind is not (PageCommandKind.Part or PageCommandKind.Commit or PageCommandKind.Drop)
             || PageSet.TryRead(bytes[(HeadBytes + from[30])..]) is not { } pages
-            || TryReadName(from.Slice(HeadBytes, from[30])) is not { Length: > 0 } name)
+            || TryReadName(from.Slice(HeadBytes, from[30])) is not { Length: > 0 } name
+        )
         {
             return null;
         }
@@ -107,7 +126,8 @@ internal readonly record struct PageCommand(
             BinaryPrimitives.ReadInt32LittleEndian(from[18..]),
             BinaryPrimitives.ReadInt32LittleEndian(from[22..]),
             BinaryPrimitives.ReadUInt32LittleEndian(from[26..]),
-            pages);
+            pages
+        );
     }
 
     private static string? TryReadName(ReadOnlySpan<byte> name)

@@ -83,12 +83,13 @@ internal readonly record struct PageSet(ReadOnlyMemory<byte> Numbers, ReadOnlyMe
     /// <summary>Decompresses the pages.</summary>
     /// <param name="to">The destination, of exactly the uncompressed size.</param>
     /// <returns>False if the data is corrupt or has a different size.</returns>
-    internal bool TryUnpack(Span<byte> to) => Packing switch
-    {
-        PagePacking.Brotli => BrotliDecoder.TryDecompress(Pages.Span, to, out int written) && written == to.Length,
-        PagePacking.Snappy => TryUnpackSnappy(to),
-        _ => Pages.Length == to.Length && Pages.Span.TryCopyTo(to),
-    };
+    internal bool TryUnpack(Span<byte> to) =>
+        Packing switch
+        {
+            PagePacking.Brotli => BrotliDecoder.TryDecompress(Pages.Span, to, out int written) && written == to.Length,
+            PagePacking.Snappy => TryUnpackSnappy(to),
+            _ => Pages.Length == to.Length && Pages.Span.TryCopyTo(to),
+        };
 
     private bool TryUnpackSnappy(Span<byte> to)
     {
@@ -96,7 +97,8 @@ internal readonly record struct PageSet(ReadOnlyMemory<byte> Numbers, ReadOnlyMe
         {
             // Check the length first, because the library allocates as much memory as the input claims to need.
             return Snappy.GetUncompressedLength(Pages.Span) == to.Length
-                && Snappy.TryDecompress(Pages.Span, to, out int written) && written == to.Length;
+                && Snappy.TryDecompress(Pages.Span, to, out int written)
+                && written == to.Length;
         }
         catch (InvalidDataException)
         {

@@ -24,7 +24,8 @@ internal sealed record JournalHead(
     IReadOnlyList<PageDatabase> Databases,
     IReadOnlyList<StateRow> Rows,
     (ulong Number, long Length, uint Checksum) Before,
-    bool IsContinued = false)
+    bool IsContinued = false
+)
 {
     internal ReadOnlyMemory<byte> Encode()
     {
@@ -75,11 +76,13 @@ internal sealed record JournalHead(
         var databases = new List<PageDatabase>();
         for (int left = reader.ReadInt32(); left > 0; left--)
         {
-            databases.Add(new PageDatabase(reader.ReadString(), reader.ReadInt32(), reader.ReadInt32())
-            {
-                Size = reader.ReadUInt32(),
-                Last = (reader.ReadUInt64(), reader.ReadUInt64()),
-            });
+            databases.Add(
+                new PageDatabase(reader.ReadString(), reader.ReadInt32(), reader.ReadInt32())
+                {
+                    Size = reader.ReadUInt32(),
+                    Last = (reader.ReadUInt64(), reader.ReadUInt64()),
+                }
+            );
         }
 
         return (run, databases);

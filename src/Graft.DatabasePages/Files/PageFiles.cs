@@ -21,13 +21,16 @@ internal sealed class PageFiles(IDisk disk)
         var numbers = new List<ulong>();
         foreach (string name in disk.ListFiles(string.Empty))
         {
-            if (name.StartsWith(JournalPrefix, StringComparison.Ordinal)
+            if (
+                name.StartsWith(JournalPrefix, StringComparison.Ordinal)
                 && name.EndsWith(Suffix, StringComparison.Ordinal)
                 && ulong.TryParse(
                     name.AsSpan(JournalPrefix.Length, name.Length - JournalPrefix.Length - Suffix.Length),
                     NumberStyles.HexNumber,
                     CultureInfo.InvariantCulture,
-                    out ulong number))
+                    out ulong number
+                )
+            )
             {
                 numbers.Add(number);
             }
@@ -83,8 +86,10 @@ internal sealed class PageFiles(IDisk disk)
     {
         foreach (string name in disk.ListFiles(string.Empty))
         {
-            if (name.StartsWith(DatabasePrefix, StringComparison.Ordinal)
-                && !name.StartsWith(PrefixOf(generation), StringComparison.Ordinal))
+            if (
+                name.StartsWith(DatabasePrefix, StringComparison.Ordinal)
+                && !name.StartsWith(PrefixOf(generation), StringComparison.Ordinal)
+            )
             {
                 disk.Delete(name);
             }

@@ -24,7 +24,8 @@ internal static class PageFolder
                     file.Write(page, (long)(number - 1) * database.PageSize);
                 }
             },
-            cancellation);
+            cancellation
+        );
         long length = (long)database.Size * database.PageSize;
         if (file.Length != length)
         {

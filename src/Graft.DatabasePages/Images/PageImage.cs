@@ -22,8 +22,8 @@ internal sealed class PageImage : IDisposable
         IReadOnlyList<PageDatabase> databases,
         IReadOnlyList<(ulong Number, IDiskFile File, long Length)> journals,
         Dictionary<int, IDiskFile> files,
-        Action<PageImage> disposed) =>
-        (Run, Databases, _journals, _files, _disposed) = (run, databases, journals, files, disposed);
+        Action<PageImage> disposed
+    ) => (Run, Databases, _journals, _files, _disposed) = (run, databases, journals, files, disposed);
 
     internal LastRun Run { get; }
 
@@ -50,7 +50,10 @@ internal sealed class PageImage : IDisposable
     /// <param name="pause">Throttles reading, given the number of bytes read. Null for no throttling.</param>
     /// <param name="cancellation">Cancels the operation.</param>
     internal async ValueTask ForEachAsync(
-        PageVisitor visit, Func<int, ValueTask>? pause, CancellationToken cancellation)
+        PageVisitor visit,
+        Func<int, ValueTask>? pause,
+        CancellationToken cancellation
+    )
     {
         PageMap map = _map ??= new PageMap(_journals, cancellation);
         foreach (PageDatabase database in Databases)

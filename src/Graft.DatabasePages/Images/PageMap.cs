@@ -17,7 +17,9 @@ internal sealed class PageMap
 
     /// <summary>Builds the index from journals, oldest first.</summary>
     internal PageMap(
-        IReadOnlyList<(ulong Number, IDiskFile File, long Length)> journals, CancellationToken cancellation)
+        IReadOnlyList<(ulong Number, IDiskFile File, long Length)> journals,
+        CancellationToken cancellation
+    )
     {
         _journals = journals;
         ForEachCommand((command, record, _) => Apply(command, record), cancellation);
@@ -76,7 +78,8 @@ internal sealed class PageMap
                     visit(database, number, pages.AsSpan(place * command.PageSize, command.PageSize));
                 }
             },
-            cancellation);
+            cancellation
+        );
     }
 
     /// <summary>Visits the commands of incomplete transactions, in log order.</summary>
@@ -93,14 +96,14 @@ internal sealed class PageMap
                         visit(bytes);
                     }
                 },
-                cancellation);
+                cancellation
+            );
         }
     }
 
     private static long PlaceOf(long record, int place) => (record << PlaceBits) | (uint)place;
 
-    private void ForEachCommand(
-        Action<PageCommand, long, ReadOnlyMemory<byte>> take, CancellationToken cancellation)
+    private void ForEachCommand(Action<PageCommand, long, ReadOnlyMemory<byte>> take, CancellationToken cancellation)
     {
         long record = 0;
         for (int i = 0; i < _journals.Count; i++)

@@ -12,7 +12,10 @@ internal static class PageQuery
     private const long BytesMax = 64 << 20;
 
     internal static async ValueTask<ReadOnlyMemory<byte>> AnswerAsync(
-        PageImage image, ReadOnlyMemory<byte> query, CancellationToken cancellation)
+        PageImage image,
+        ReadOnlyMemory<byte> query,
+        CancellationToken cancellation
+    )
     {
         using var answer = new MemoryStream();
         if (query.IsEmpty)
@@ -42,7 +45,8 @@ internal static class PageQuery
                 }
             },
             pause: null,
-            cancellation);
+            cancellation
+        );
         return (byte[])[.. head, .. pages];
     }
 }

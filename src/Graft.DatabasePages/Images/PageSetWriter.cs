@@ -49,7 +49,8 @@ internal sealed class PageSetWriter(Stream to)
         int length = PageSet.Write(
             CollectionsMarshal.AsSpan(_numbers),
             _pages.AsSpan(0, _numbers.Count * _database.PageSize),
-            _set);
+            _set
+        );
         Span<byte> head = stackalloc byte[2 * sizeof(int)];
         BinaryPrimitives.WriteInt32LittleEndian(head, _database.Id);
         BinaryPrimitives.WriteInt32LittleEndian(head[sizeof(int)..], length);

@@ -43,7 +43,12 @@ internal sealed class PageSource(PageImage image, Func<PageDatabase, string?> lo
         MakeFile(database, disk, name, static _ => false, cancellation);
 
     private bool MakeFile(
-        string database, IDisk disk, string name, Func<PageDatabase, bool> tryCopy, CancellationToken cancellation)
+        string database,
+        IDisk disk,
+        string name,
+        Func<PageDatabase, bool> tryCopy,
+        CancellationToken cancellation
+    )
     {
         foreach (string file in SidecarSuffixes.Select(end => name + end).Prepend(name))
         {

@@ -139,8 +139,10 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
     private static void Write(PageDatabase database, IDiskFile file, byte[] set)
     {
         byte[] pages = [];
-        if (PageSet.TryRead(set) is not { } known
-            || !known.TryUnpack(pages = new byte[known.Count * database.PageSize]))
+        if (
+            PageSet.TryRead(set) is not { } known
+            || !known.TryUnpack(pages = new byte[known.Count * database.PageSize])
+        )
         {
             throw new InvalidDataException($"The snapshot has pages of '{database.Name}' that can't be unpacked.");
         }
@@ -149,7 +151,8 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
         {
             file.Write(
                 pages.AsSpan(place * database.PageSize, database.PageSize),
-                (long)(known[place] - 1) * database.PageSize);
+                (long)(known[place] - 1) * database.PageSize
+            );
         }
     }
 }

@@ -183,8 +183,17 @@ internal sealed class PageStore : IDisposable
         (_generation, _applied) = (restored.Generation, commit.Applied);
         Journal? before = _previous;
         Journal old = Current;
-        Install(new JournalHead(
-            _generation, _applied, restored.Run, restored.Databases, _rows.All, default, restored.HasParts));
+        Install(
+            new JournalHead(
+                _generation,
+                _applied,
+                restored.Run,
+                restored.Databases,
+                _rows.All,
+                default,
+                restored.HasParts
+            )
+        );
         if (restored.HasParts)
         {
             restored.ForEachPart(part =>
@@ -297,7 +306,9 @@ internal sealed class PageStore : IDisposable
                     _catalog.Run,
                     [.. _catalog.Databases.Values],
                     _rows.All,
-                    (full.Number, full.Length, full.Checksum)));
+                    (full.Number, full.Length, full.Checksum)
+                )
+            );
             _previous = full;
         }
     }

@@ -43,7 +43,8 @@ internal sealed class GroupPageWriter(GraftGroup group) : IPageWriter
         await group.VisitAsync(
             machine => source = ((PageStateMachine)machine).OpenSource(),
             ReadConsistency.AtLeast(new LogIndex(run.Number)),
-            cancellation: cancellation);
+            cancellation: cancellation
+        );
         if (source!.Run == run.Number)
         {
             return source;

@@ -16,13 +16,19 @@ internal sealed class PageCommit(PageLog log, PageCommand command, CancellationT
     /// <param name="isLast">Whether these pages commit the transaction.</param>
     /// <returns>The outcome. Anything other than <see cref="PageOutcome.Done"/> ends the transaction.</returns>
     internal async ValueTask<PageOutcome> SendAsync(
-        ReadOnlyMemory<uint> numbers, ReadOnlyMemory<byte> pages, bool isLast)
+        ReadOnlyMemory<uint> numbers,
+        ReadOnlyMemory<byte> pages,
+        bool isLast
+    )
     {
         int sent = 0;
         do
         {
-            (ReadOnlyMemory<byte> bytes, int count) =
-                Encode(numbers.Span[sent..], pages.Span[(sent * _next.PageSize)..], isLast);
+            (ReadOnlyMemory<byte> bytes, int count) = Encode(
+                numbers.Span[sent..],
+                pages.Span[(sent * _next.PageSize)..],
+                isLast
+            );
             sent += count;
             (PageOutcome outcome, Reason) = await log.SendAsync(bytes, over);
             _next = _next with { Part = _next.Part + 1 };
@@ -36,8 +42,7 @@ internal sealed class PageCommit(PageLog log, PageCommand command, CancellationT
             {
                 return outcome;
             }
-        }
-        while (sent < numbers.Length);
+        } while (sent < numbers.Length);
         return PageOutcome.Done;
     }
 
@@ -55,7 +60,10 @@ internal sealed class PageCommit(PageLog log, PageCommand command, CancellationT
     // Encodes as many pages as fit in a command. The compressed size is unknown in advance, so try all pages first and
     // fall back to a count that is certain to fit.
     private (ReadOnlyMemory<byte> Command, int Count) Encode(
-        ReadOnlySpan<uint> numbers, ReadOnlySpan<byte> pages, bool isLast)
+        ReadOnlySpan<uint> numbers,
+        ReadOnlySpan<byte> pages,
+        bool isLast
+    )
     {
         int head = PageCommand.HeadSize(_next.Database);
         int room = log.Writer.CommandBytesMax;

@@ -21,7 +21,9 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
 
     /// <summary>Sends a command, retrying transient rejections until there is an outcome.</summary>
     internal async ValueTask<(PageOutcome Outcome, string Reason)> SendAsync(
-        ReadOnlyMemory<byte> command, CancellationToken cancellation)
+        ReadOnlyMemory<byte> command,
+        CancellationToken cancellation
+    )
     {
         while (true)
         {
@@ -79,9 +81,15 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
                 {
                     // EndRun is idempotent, so retry.
                 }
-                catch (RejectedException refused) when (refused.Reason
-                    is RejectReason.NotLeader or RejectReason.NoLeader or RejectReason.NoQuorum
-                    or RejectReason.TimedOut or RejectReason.Superseded or RejectReason.DiskFull)
+                catch (RejectedException refused)
+                    when (refused.Reason
+                            is RejectReason.NotLeader
+                                or RejectReason.NoLeader
+                                or RejectReason.NoQuorum
+                                or RejectReason.TimedOut
+                                or RejectReason.Superseded
+                                or RejectReason.DiskFull
+                    )
                 {
                     // There is no leader yet, or the cluster cannot write. Retry.
                 }
@@ -98,11 +106,14 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
     private static (PageOutcome Outcome, string Reason) Read(WriteResult written)
     {
         var answer = PageAnswer.Read(written.Answer.Span);
-        return (answer.Verdict switch
-        {
-            PageVerdict.Done => PageOutcome.Done,
-            PageVerdict.RunIsOver => PageOutcome.RunIsOver,
-            _ => PageOutcome.Refused,
-        }, answer.Reason);
+        return (
+            answer.Verdict switch
+            {
+                PageVerdict.Done => PageOutcome.Done,
+                PageVerdict.RunIsOver => PageOutcome.RunIsOver,
+                _ => PageOutcome.Refused,
+            },
+            answer.Reason
+        );
     }
 }

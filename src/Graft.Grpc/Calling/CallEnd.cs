@@ -22,11 +22,16 @@ internal static class CallEnd
         {
             StatusCode.Unauthenticated or StatusCode.PermissionDenied => new RejectedException(
                 RejectReason.Unauthorized,
-                $"{text} Credentials are set by GraftGrpcClientOptions.ConfigureChannel."),
+                $"{text} Credentials are set by GraftGrpcClientOptions.ConfigureChannel."
+            ),
             StatusCode.Unimplemented => new RejectedException(
-                RejectReason.Malformed, $"{text} This server doesn't serve graft.v1.Group: it lacks MapGraftGrpc."),
+                RejectReason.Malformed,
+                $"{text} This server doesn't serve graft.v1.Group: it lacks MapGraftGrpc."
+            ),
             StatusCode.ResourceExhausted or StatusCode.InvalidArgument => new RejectedException(
-                RejectReason.TooLarge, text),
+                RejectReason.TooLarge,
+                text
+            ),
             _ when WasNeverSent(failure) => new RejectedException(RejectReason.TimedOut, text),
             _ => new UnknownOutcomeException(text, write),
         };
@@ -36,11 +41,14 @@ internal static class CallEnd
     // failures as UNAVAILABLE too. Connect errors from its SocketConnectivitySubchannelTransport appear unwrapped,
     // while later errors are wrapped in an HTTP exception.
     private static bool WasNeverSent(RpcException failure) =>
-        failure.StatusCode == StatusCode.Unavailable && failure.Status.DebugException is SocketException
-            or TimeoutException
-            or HttpRequestException
-            {
-                HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
-                    or HttpRequestError.SecureConnectionError,
-            };
+        failure.StatusCode == StatusCode.Unavailable
+        && failure.Status.DebugException
+            is SocketException
+                or TimeoutException
+                or HttpRequestException
+                {
+                    HttpRequestError: HttpRequestError.ConnectionError
+                        or HttpRequestError.NameResolutionError
+                        or HttpRequestError.SecureConnectionError,
+                };
 }

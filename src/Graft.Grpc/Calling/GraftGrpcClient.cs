@@ -61,13 +61,18 @@ public sealed class GraftGrpcClient : IDisposable
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled. The outcome is unknown.</exception>
     public async ValueTask<WriteResult> WriteAsync(
-        ReadOnlyMemory<byte> command, TimeSpan timeout = default, CancellationToken cancellation = default)
+        ReadOnlyMemory<byte> command,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         RetryDeadline patience = Begin(timeout);
         if (!await _writePermits.WaitAsync(patience.Left, cancellation))
         {
             throw new RejectedException(
-                RejectReason.TimedOut, $"{WriteSession.SpanMax} writes of this client were under way all the time.");
+                RejectReason.TimedOut,
+                $"{WriteSession.SpanMax} writes of this client were under way all the time."
+            );
         }
 
         try
@@ -110,7 +115,10 @@ public sealed class GraftGrpcClient : IDisposable
     /// </exception>
     /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
     public async ValueTask<WriteResult> ResolveAsync(
-        WriteId write, TimeSpan timeout = default, CancellationToken cancellation = default)
+        WriteId write,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         RetryDeadline patience = Begin(timeout);
         var request = new V1.ResolveRequest
@@ -123,17 +131,24 @@ public sealed class GraftGrpcClient : IDisposable
         try
         {
             response = await CallWithRetryAsync(
-                (node, call) => node.Group.ResolveAsync(request, call), write, patience, cancellation);
+                (node, call) => node.Group.ResolveAsync(request, call),
+                write,
+                patience,
+                cancellation
+            );
         }
         catch (GraftException unasked) when (unasked is not UnknownOutcomeException)
         {
             // Only the status query was rejected. The write's outcome is still unknown.
             throw new UnknownOutcomeException(
-                $"The group couldn't be asked what became of it. {unasked.Message}", write);
+                $"The group couldn't be asked what became of it. {unasked.Message}",
+                write
+            );
         }
 
         _session.Answered(write.Session, write.Sequence);
-        return response.Done ? new WriteResult(new LogIndex(response.Index), response.Answer.Memory)
+        return response.Done
+            ? new WriteResult(new LogIndex(response.Index), response.Answer.Memory)
             : throw new RejectedException(RejectReason.Fenced, $"{write} had no effect, and never will.");
     }
 
@@ -154,7 +169,8 @@ public sealed class GraftGrpcClient : IDisposable
         ReadOnlyMemory<byte> query,
         ReadConsistency consistency = default,
         TimeSpan timeout = default,
-        CancellationToken cancellation = default)
+        CancellationToken cancellation = default
+    )
     {
         var request = new V1.ReadRequest
         {
@@ -175,11 +191,13 @@ public sealed class GraftGrpcClient : IDisposable
                 (node, call) => node.Group.ReadAsync(request, call.WithDeadline(DeadlineOfRead(patience))),
                 default,
                 patience,
-                cancellation);
+                cancellation
+            );
             return new QueryResult(
                 new LogIndex(response.Index),
                 (ReadConsistencyKind)((int)response.Consistency - 1),
-                response.Answer.Memory);
+                response.Answer.Memory
+            );
         }
         catch (RejectedException passing)
             when (passing is not OverloadedException && WriteAttempt.IsPassing(passing.Reason))
@@ -249,7 +267,8 @@ public sealed class GraftGrpcClient : IDisposable
                 (node, call) => node.Group.OpenSessionAsync(request, call),
                 default,
                 Begin(_options.AttemptTimeout),
-                CancellationToken.None);
+                CancellationToken.None
+            );
             return opened.Session;
         }
         catch (UnknownOutcomeException unanswered)
@@ -260,7 +279,11 @@ public sealed class GraftGrpcClient : IDisposable
     }
 
     private async ValueTask<WriteResult> WriteAsync(
-        WriteOptions numbered, ReadOnlyMemory<byte> command, RetryDeadline patience, CancellationToken cancellation)
+        WriteOptions numbered,
+        ReadOnlyMemory<byte> command,
+        RetryDeadline patience,
+        CancellationToken cancellation
+    )
     {
         var request = new V1.WriteRequest
         {
@@ -281,8 +304,7 @@ public sealed class GraftGrpcClient : IDisposable
                 WriteAttempt attempt;
                 try
                 {
-                    V1.WriteResponse response = await node.Group.WriteAsync(
-                        request, OptionsOf(patience, cancellation));
+                    V1.WriteResponse response = await node.Group.WriteAsync(request, OptionsOf(patience, cancellation));
                     return new WriteResult(new LogIndex(response.Index), response.Answer.Memory);
                 }
                 catch (RpcException failure)
@@ -305,8 +327,7 @@ public sealed class GraftGrpcClient : IDisposable
                 {
                     _nodes.FailOver(node);
                 }
-            }
-            while (await patience.PauseAsync(fate.Last.RetryAfter, cancellation));
+            } while (await patience.PauseAsync(fate.Last.RetryAfter, cancellation));
 
             throw fate.GiveUp(_options.Group, name);
         }
@@ -328,20 +349,23 @@ public sealed class GraftGrpcClient : IDisposable
         }
     }
 
-    private static WriteAttempt ToAttempt(GraftException end) => end switch
-    {
-        // A retry would get the same response.
-        UnknownOutcomeException { IsAnswerLost: true } or UnknownOutcomeException { IsForgotten: true } => throw end,
-        RejectedException rejected => WriteAttempt.Refused(rejected),
-        _ => WriteAttempt.Abandoned(end.Message),
-    };
+    private static WriteAttempt ToAttempt(GraftException end) =>
+        end switch
+        {
+            // A retry would get the same response.
+            UnknownOutcomeException { IsAnswerLost: true } or UnknownOutcomeException { IsForgotten: true } =>
+                throw end,
+            RejectedException rejected => WriteAttempt.Refused(rejected),
+            _ => WriteAttempt.Abandoned(end.Message),
+        };
 
     // Calls with retries and failover. Only for requests that are safe to repeat whatever their outcome.
     private async ValueTask<T> CallWithRetryAsync<T>(
         Func<NodeChannel, CallOptions, AsyncUnaryCall<T>> ask,
         WriteId write,
         RetryDeadline patience,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         GraftException last;
         TimeSpan retryAfter;
@@ -375,8 +399,7 @@ public sealed class GraftGrpcClient : IDisposable
             {
                 _nodes.FailOver(node);
             }
-        }
-        while (await patience.PauseAsync(retryAfter, cancellation));
+        } while (await patience.PauseAsync(retryAfter, cancellation));
 
         throw last;
     }

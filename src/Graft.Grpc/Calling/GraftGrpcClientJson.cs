@@ -35,7 +35,8 @@ public static class GraftGrpcClientJson
         this GraftGrpcClient client,
         TCommand command,
         TimeSpan timeout = default,
-        CancellationToken cancellation = default)
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(client);
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(command, JsonSerializerOptions.Web);
@@ -63,7 +64,8 @@ public static class GraftGrpcClientJson
         TQuery query,
         ReadConsistency consistency = default,
         TimeSpan timeout = default,
-        CancellationToken cancellation = default)
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(client);
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(query, JsonSerializerOptions.Web);

@@ -43,7 +43,8 @@ public sealed class GraftGrpcClientOptions
         Check(
             Addresses.All(static address => address.IsAbsoluteUri && address.Scheme is "http" or "https"),
             nameof(Addresses),
-            "addresses that begin with http:// or https://");
+            "addresses that begin with http:// or https://"
+        );
         Check(IsTime(DefaultTimeout), nameof(DefaultTimeout), "above zero and at most a day");
         Check(IsTime(AttemptTimeout), nameof(AttemptTimeout), "above zero and at most a day");
         Check(SessionLifetime >= TimeSpan.FromSeconds(1), nameof(SessionLifetime), "a second at least");

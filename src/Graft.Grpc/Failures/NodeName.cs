@@ -15,8 +15,11 @@ internal static class NodeName
     }
 
     /// <exception cref="RejectedException">The string is not a node id.</exception>
-    internal static NodeId Read(string text) => TryRead(text, out NodeId node)
-        ? node
-        : throw new RejectedException(
-            RejectReason.Malformed, $"'{text}' is no id of a node. An id looks like n4711. Members.List has all.");
+    internal static NodeId Read(string text) =>
+        TryRead(text, out NodeId node)
+            ? node
+            : throw new RejectedException(
+                RejectReason.Malformed,
+                $"'{text}' is no id of a node. An id looks like n4711. Members.List has all."
+            );
 }

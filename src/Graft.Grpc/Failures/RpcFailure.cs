@@ -25,8 +25,9 @@ internal static class RpcFailure
     private const string Refusal = "refusal";
     private const string Version = "version";
 
-    private static readonly Dictionary<string, RejectReason> Reasons =
-        System.Enum.GetValues<RejectReason>().ToDictionary(ToReasonName, StringComparer.Ordinal);
+    private static readonly Dictionary<string, RejectReason> Reasons = System
+        .Enum.GetValues<RejectReason>()
+        .ToDictionary(ToReasonName, StringComparer.Ordinal);
 
     /// <summary>Converts a node's exception to a gRPC status.</summary>
     internal static RpcException Of(GraftException failure)
@@ -50,9 +51,8 @@ internal static class RpcFailure
                 return Make(CodeOf(rejected.Reason), rejected.Message, info, retryAfter);
             case ReadFailedException unread:
                 // The entry that the read had to see is lost, so a retry would fail too.
-                StatusCode code = unread.Reason == RejectReason.Superseded
-                    ? StatusCode.FailedPrecondition
-                    : CodeOf(unread.Reason);
+                StatusCode code =
+                    unread.Reason == RejectReason.Superseded ? StatusCode.FailedPrecondition : CodeOf(unread.Reason);
                 ErrorInfo why = InfoOf(unread.Reason);
                 why.Metadata.Add(Outcome, Unread);
                 return Make(code, unread.Message, why);
@@ -63,11 +63,15 @@ internal static class RpcFailure
             case UnknownOutcomeException unknown:
                 // With a lost result or a forgotten write, a retry would get the same response, so use a code that
                 // clients do not retry.
-                string outcome = unknown.IsAnswerLost ? AnswerLost : unknown.IsForgotten ? Forgotten : Unknown;
+                string outcome =
+                    unknown.IsAnswerLost ? AnswerLost
+                    : unknown.IsForgotten ? Forgotten
+                    : Unknown;
                 return Make(
                     outcome == Unknown ? StatusCode.DeadlineExceeded : StatusCode.Unknown,
                     unknown.Message,
-                    new ErrorInfo { Reason = "OUTCOME_UNKNOWN", Metadata = { [Outcome] = outcome } });
+                    new ErrorInfo { Reason = "OUTCOME_UNKNOWN", Metadata = { [Outcome] = outcome } }
+                );
             default:
                 // For example, the state machine has halted. The caller cannot fix that, but another node may be able
                 // to serve.
@@ -119,7 +123,12 @@ internal static class RpcFailure
     private static RpcException Make(StatusCode code, string text, ErrorInfo info, TimeSpan? retryAfter = null)
     {
         info.Domain = Domain;
-        var status = new RpcStatus { Code = (int)code, Message = text, Details = { Any.Pack(info) } };
+        var status = new RpcStatus
+        {
+            Code = (int)code,
+            Message = text,
+            Details = { Any.Pack(info) },
+        };
         if (retryAfter is { } pause)
         {
             status.Details.Add(Any.Pack(new RetryInfo { RetryDelay = Duration.FromTimeSpan(pause) }));
@@ -131,17 +140,22 @@ internal static class RpcFailure
     private static ErrorInfo InfoOf(RejectReason reason) => new() { Reason = ToReasonName(reason) };
 
     // UNAVAILABLE promises that retrying the same request is safe and may succeed.
-    private static StatusCode CodeOf(RejectReason reason) => reason switch
-    {
-        RejectReason.TooLarge or RejectReason.Malformed => StatusCode.InvalidArgument,
-        RejectReason.DiskFull => StatusCode.ResourceExhausted,
-        RejectReason.NoSuchGroup => StatusCode.NotFound,
-        RejectReason.Unauthorized => StatusCode.PermissionDenied,
-        RejectReason.SessionExpired or RejectReason.AnswerForgotten or RejectReason.Fenced
-            or RejectReason.MembersRefused or RejectReason.TransferFailed or RejectReason.OtherCluster
+    private static StatusCode CodeOf(RejectReason reason) =>
+        reason switch
+        {
+            RejectReason.TooLarge or RejectReason.Malformed => StatusCode.InvalidArgument,
+            RejectReason.DiskFull => StatusCode.ResourceExhausted,
+            RejectReason.NoSuchGroup => StatusCode.NotFound,
+            RejectReason.Unauthorized => StatusCode.PermissionDenied,
+            RejectReason.SessionExpired
+            or RejectReason.AnswerForgotten
+            or RejectReason.Fenced
+            or RejectReason.MembersRefused
+            or RejectReason.TransferFailed
+            or RejectReason.OtherCluster
             or RejectReason.SkipRefused => StatusCode.FailedPrecondition,
-        _ => StatusCode.Unavailable,
-    };
+            _ => StatusCode.Unavailable,
+        };
 
     // Converts NoQuorum to NO_QUORUM, the convention for reasons in google.rpc.ErrorInfo.
     private static string ToReasonName(RejectReason reason)

@@ -23,6 +23,8 @@ internal static class CallTime
         TimeSpan haste = left / 10;
         left -= haste < MarginMax ? haste : MarginMax;
         TimeSpan least = TimeSpan.FromMilliseconds(1);
-        return left < least ? least : left > Longest ? Longest : left;
+        return left < least ? least
+            : left > Longest ? Longest
+            : left;
     }
 }

@@ -12,7 +12,9 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
     private static readonly TimeSpan SessionLifetime = TimeSpan.FromMinutes(10);
 
     public override async Task<V1.OpenSessionResponse> OpenSession(
-        V1.OpenSessionRequest request, ServerCallContext context)
+        V1.OpenSessionRequest request,
+        ServerCallContext context
+    )
     {
         TimeSpan lifetimeOfSession = request.Lifetime?.ToTimeSpan() ?? SessionLifetime;
         if (lifetimeOfSession <= TimeSpan.Zero)
@@ -64,7 +66,11 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
         ReadConsistency consistency = Read(request);
         GraftGroup group = await nodes.GroupAsync(request.Group, context.CancellationToken);
         QueryResult result = await group.QueryAsync(
-            request.Query.Memory, consistency, CallTime.Left(context, time), context.CancellationToken);
+            request.Query.Memory,
+            consistency,
+            CallTime.Left(context, time),
+            context.CancellationToken
+        );
         return new V1.ReadResponse
         {
             Answer = ByteString.CopyFrom(result.Answer.Span),
@@ -73,8 +79,7 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
         };
     }
 
-    public override async Task<V1.GetStatusResponse> GetStatus(
-        V1.GetStatusRequest request, ServerCallContext context)
+    public override async Task<V1.GetStatusResponse> GetStatus(V1.GetStatusRequest request, ServerCallContext context)
     {
         GraftGroup group = await nodes.GroupAsync(request.Group, context.CancellationToken);
         GraftNode node = await nodes.NodeAsync(context.CancellationToken);
@@ -93,12 +98,17 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
     }
 
     public override async Task Watch(
-        V1.WatchRequest request, IServerStreamWriter<V1.WatchResponse> responseStream, ServerCallContext context)
+        V1.WatchRequest request,
+        IServerStreamWriter<V1.WatchResponse> responseStream,
+        ServerCallContext context
+    )
     {
         GraftGroup group = await nodes.GroupAsync(request.Group, context.CancellationToken);
         using var watch = new GroupWatch(await nodes.NodeAsync(context.CancellationToken), group, time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(
-            context.CancellationToken, lifetime.ApplicationStopping);
+            context.CancellationToken,
+            lifetime.ApplicationStopping
+        );
         try
         {
             while (true)
@@ -120,14 +130,16 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
         {
             throw Malformed(
                 "A write has a session and a number, so that it takes effect once although it is sent again. Call "
-                + "OpenSession first. Or set idempotent, without them, if the command may be carried out twice.");
+                    + "OpenSession first. Or set idempotent, without them, if the command may be carried out twice."
+            );
         }
 
         if (request.AnsweredBelow > request.Number)
         {
             throw Malformed(
                 $"answered_below is {request.AnsweredBelow}, and this write has the number {request.Number}: "
-                + "it can't be answered yet.");
+                    + "it can't be answered yet."
+            );
         }
 
         return new WriteOptions

@@ -22,12 +22,13 @@ internal sealed class GroupWatch(GraftNode node, GraftGroup group, TimeProvider 
                 if (node.Failed.IsCompleted)
                 {
                     throw new RejectedException(
-                        RejectReason.Stopping, $"{node.Id} has stopped. Go on at another node.");
+                        RejectReason.Stopping,
+                        $"{node.Id} has stopped. Go on at another node."
+                    );
                 }
 
                 await _timer.WaitForNextTickAsync(cancellation);
-            }
-            while (_reported == (group.Leader, group.Members, group.Applied));
+            } while (_reported == (group.Leader, group.Members, group.Applied));
         }
 
         GroupStatus status = await group.StatusAsync().WaitAsync(cancellation);
@@ -48,7 +49,8 @@ internal sealed class GroupWatch(GraftNode node, GraftGroup group, TimeProvider 
 
     public void Dispose() => _timer.Dispose();
 
-    private string AddressOf(NodeId member, GroupStatus status) => member == node.Id
-        ? node.Address.ToString()
-        : status.Peers.FirstOrDefault(peer => peer.Node == member)?.Address?.ToString() ?? "";
+    private string AddressOf(NodeId member, GroupStatus status) =>
+        member == node.Id
+            ? node.Address.ToString()
+            : status.Peers.FirstOrDefault(peer => peer.Node == member)?.Address?.ToString() ?? "";
 }

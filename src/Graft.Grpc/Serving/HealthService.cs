@@ -25,17 +25,26 @@ internal sealed class HealthService(NodeAccess nodes, TimeProvider time, IHostAp
     public override async Task<HealthCheckResponse> Check(HealthCheckRequest request, ServerCallContext context)
     {
         ServingStatus status = await GetStatusAsync(request.Service, context.CancellationToken);
-        return status != ServingStatus.ServiceUnknown ? new HealthCheckResponse { Status = status }
-            : throw new RpcException(new Status(
-                StatusCode.NotFound,
-                $"'{request.Service}' isn't known. Ask for '{string.Join("', '", Ready)}' or '{Leader}'."));
+        return status != ServingStatus.ServiceUnknown
+            ? new HealthCheckResponse { Status = status }
+            : throw new RpcException(
+                new Status(
+                    StatusCode.NotFound,
+                    $"'{request.Service}' isn't known. Ask for '{string.Join("', '", Ready)}' or '{Leader}'."
+                )
+            );
     }
 
     public override async Task Watch(
-        HealthCheckRequest request, IServerStreamWriter<HealthCheckResponse> responseStream, ServerCallContext context)
+        HealthCheckRequest request,
+        IServerStreamWriter<HealthCheckResponse> responseStream,
+        ServerCallContext context
+    )
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(
-            context.CancellationToken, lifetime.ApplicationStopping);
+            context.CancellationToken,
+            lifetime.ApplicationStopping
+        );
         using var timer = new PeriodicTimer(Interval, time);
         ServingStatus? told = null;
         try
@@ -48,13 +57,14 @@ internal sealed class HealthService(NodeAccess nodes, TimeProvider time, IHostAp
                     await responseStream.WriteAsync(new HealthCheckResponse { Status = status }, ended.Token);
                     told = status;
                 }
-            }
-            while (await timer.WaitForNextTickAsync(ended.Token));
+            } while (await timer.WaitForNextTickAsync(ended.Token));
         }
         catch (OperationCanceledException) when (!context.CancellationToken.IsCancellationRequested)
         {
             await responseStream.WriteAsync(
-                new HealthCheckResponse { Status = ServingStatus.NotServing }, context.CancellationToken);
+                new HealthCheckResponse { Status = ServingStatus.NotServing },
+                context.CancellationToken
+            );
         }
     }
 
@@ -67,10 +77,13 @@ internal sealed class HealthService(NodeAccess nodes, TimeProvider time, IHostAp
             return ServingStatus.ServiceUnknown;
         }
 
-        bool serves = nodes.Node is { } node
-            && (isAboutLeader
-                ? node.Group().IsLeader
-                : (await _statusQuery.JoinAsync(node.StatusAsync).WaitAsync(cancellation)).IsReady);
+        bool serves =
+            nodes.Node is { } node
+            && (
+                isAboutLeader
+                    ? node.Group().IsLeader
+                    : (await _statusQuery.JoinAsync(node.StatusAsync).WaitAsync(cancellation)).IsReady
+            );
         return serves ? ServingStatus.Serving : ServingStatus.NotServing;
     }
 }

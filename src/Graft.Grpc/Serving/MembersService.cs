@@ -33,20 +33,27 @@ internal sealed class MembersService(NodeAccess nodes, TimeProvider time) : V1.M
         }
 
         MembersPlan plan = await group.Roster.PlanAsync(change, left, context.CancellationToken);
-        return plan.IsRefused ? throw plan.ToException() : new V1.ChangeResponse
-        {
-            Version = plan.Now.Index.Value,
-            Warnings = { plan.Warnings.Select(static warning => warning.Text) },
-        };
+        return plan.IsRefused
+            ? throw plan.ToException()
+            : new V1.ChangeResponse
+            {
+                Version = plan.Now.Index.Value,
+                Warnings = { plan.Warnings.Select(static warning => warning.Text) },
+            };
     }
 
     public override async Task<V1.TransferLeadershipResponse> TransferLeadership(
-        V1.TransferLeadershipRequest request, ServerCallContext context)
+        V1.TransferLeadershipRequest request,
+        ServerCallContext context
+    )
     {
         NodeId? target = request.Node.Length > 0 ? NodeName.Read(request.Node) : null;
         GraftGroup group = await nodes.GroupAsync(request.Group, context.CancellationToken);
         TransferResult result = await group.TransferLeadershipAsync(
-            target, CallTime.Left(context, time), context.CancellationToken);
+            target,
+            CallTime.Left(context, time),
+            context.CancellationToken
+        );
         return result.Outcome == TransferOutcome.Succeeded
             ? new V1.TransferLeadershipResponse { Leader = result.Target.ToString() }
             : throw new RejectedException(RejectReason.TransferFailed, $"{result}.", group.Leader);
@@ -73,13 +80,17 @@ internal sealed class MembersService(NodeAccess nodes, TimeProvider time) : V1.M
                 V1.Verb.Demote => change.Demote(node),
                 V1.Verb.Remove => change.Remove(node),
                 _ => throw new RejectedException(
-                    RejectReason.Malformed, $"The edit of {node} has no verb that this node knows."),
+                    RejectReason.Malformed,
+                    $"The edit of {node} has no verb that this node knows."
+                ),
             };
             if (edit.Address.Length > 0)
             {
-                addresses.Add(NodeAddress.TryParse(edit.Address, out NodeAddress address, out string error)
-                    ? (node, address)
-                    : throw new RejectedException(RejectReason.Malformed, $"The address of {node}: {error}"));
+                addresses.Add(
+                    NodeAddress.TryParse(edit.Address, out NodeAddress address, out string error)
+                        ? (node, address)
+                        : throw new RejectedException(RejectReason.Malformed, $"The address of {node}: {error}")
+                );
             }
         }
 

@@ -21,7 +21,8 @@ internal sealed class NodeAccess
         {
             throw new InvalidOperationException(
                 "There is no node to serve by gRPC. Call AddGraft, or add the GraftNode that you have started: "
-                + "builder.Services.AddSingleton(node).");
+                    + "builder.Services.AddSingleton(node)."
+            );
         }
 
         (_options, _hosted, _own) = (options.Value, hosted, own);
@@ -43,7 +44,9 @@ internal sealed class NodeAccess
         if (!_options.Groups.Contains(id))
         {
             throw new RejectedException(
-                RejectReason.NoSuchGroup, $"{id} isn't served by gRPC here. Leave the group out of the request.");
+                RejectReason.NoSuchGroup,
+                $"{id} isn't served by gRPC here. Leave the group out of the request."
+            );
         }
 
         if (id == GraftNode.DefaultGroup && Volatile.Read(ref _first) is { } first)

@@ -35,7 +35,12 @@ public sealed class CallConnection : IAsyncDisposable
         (_options, _address, _dialed, _time) = (options, address, dialed, time);
         _outbox = new Outbox(options.QueuedBytesMax, time);
         _heard = time.GetTimestamp();
-        _timer = time.CreateTimer(static connection => ((CallConnection)connection!).OnTimer(), this, options.PingInterval, options.PingInterval);
+        _timer = time.CreateTimer(
+            static connection => ((CallConnection)connection!).OnTimer(),
+            this,
+            options.PingInterval,
+            options.PingInterval
+        );
         _deadlines = new DeadlineTimer(time, ExpireCalls);
         _loop = RunAsync();
     }
@@ -63,7 +68,12 @@ public sealed class CallConnection : IAsyncDisposable
     /// <exception cref="IOException">The server is unreachable or did not respond in time.</exception>
     /// <exception cref="OperationCanceledException">The operation was cancelled. Nothing is left open.</exception>
     public static async ValueTask<CallConnection> OpenAsync(
-        CallConnectionOptions options, INetwork network, NodeAddress address, TimeProvider time, CancellationToken cancellation)
+        CallConnectionOptions options,
+        INetwork network,
+        NodeAddress address,
+        TimeProvider time,
+        CancellationToken cancellation
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(network);
@@ -79,7 +89,16 @@ public sealed class CallConnection : IAsyncDisposable
             Epoch = options.Epoch,
             Target = options is { ProvesForAddress: true, Credential: not null } ? address : null,
         };
-        Dialed dialed = await Dialer.DialAsync(network, address, hello, options.Credential, options.ConnectTimeout, options.HelloTimeout, time, cancellation);
+        Dialed dialed = await Dialer.DialAsync(
+            network,
+            address,
+            hello,
+            options.Credential,
+            options.ConnectTimeout,
+            options.HelloTimeout,
+            time,
+            cancellation
+        );
         return new CallConnection(options, address, dialed, time);
     }
 
@@ -103,8 +122,12 @@ public sealed class CallConnection : IAsyncDisposable
     /// </exception>
     /// <exception cref="OperationCanceledException">The call was cancelled. The outcome is unknown.</exception>
     public ValueTask<CallReply> CallAsync(
-        ushort method, GroupId group, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken cancellation) =>
-        CallAsync(method, group, body, timeout, hops: 0, onItem: null, cancellation);
+        ushort method,
+        GroupId group,
+        ReadOnlyMemory<byte> body,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    ) => CallAsync(method, group, body, timeout, hops: 0, onItem: null, cancellation);
 
     /// <inheritdoc cref="CallAsync(ushort, GroupId, ReadOnlyMemory{byte}, TimeSpan, CancellationToken)"/>
     /// <param name="method">The method number, as defined by the host.</param>
@@ -127,13 +150,17 @@ public sealed class CallConnection : IAsyncDisposable
         TimeSpan timeout,
         byte hops,
         Action<ReadOnlyMemory<byte>>? onItem,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, TimeoutMax);
         if (body.Length > WireLimits.CallBodyBytesMax)
         {
-            throw new ArgumentException($"{body.Length} bytes are more than the {WireLimits.CallBodyBytesMax} that a request may have.", nameof(body));
+            throw new ArgumentException(
+                $"{body.Length} bytes are more than the {WireLimits.CallBodyBytesMax} that a request may have.",
+                nameof(body)
+            );
         }
 
         cancellation.ThrowIfCancellationRequested();
@@ -144,7 +171,9 @@ public sealed class CallConnection : IAsyncDisposable
         }
 
         using CancellationTokenRegistration cancelled = cancellation.UnsafeRegister(
-            _ => Abandon(id, new OperationCanceledException(cancellation)), null);
+            _ => Abandon(id, new OperationCanceledException(cancellation)),
+            null
+        );
         return await call.Task;
     }
 
@@ -159,7 +188,13 @@ public sealed class CallConnection : IAsyncDisposable
     }
 
     private (ulong Id, PendingCall Call) Enqueue(
-        ushort method, GroupId group, ReadOnlySpan<byte> body, TimeSpan timeout, byte hops, Action<ReadOnlyMemory<byte>>? onItem)
+        ushort method,
+        GroupId group,
+        ReadOnlySpan<byte> body,
+        TimeSpan timeout,
+        byte hops,
+        Action<ReadOnlyMemory<byte>>? onItem
+    )
     {
         Span<byte> head = stackalloc byte[CallCodec.RequestHeadBytes];
         CallCodec.WriteRequest(head, method, group, hops, timeout);
@@ -173,7 +208,9 @@ public sealed class CallConnection : IAsyncDisposable
             ulong id = ++_lastId;
             if (!_outbox.TryAdd(FrameType.Request, id, head, body, out ulong position))
             {
-                throw new CallNotSentException($"The connection to {_address} takes no more: too many bytes wait, or it is ending.");
+                throw new CallNotSentException(
+                    $"The connection to {_address} takes no more: too many bytes wait, or it is ending."
+                );
             }
 
             // Register under the same lock as the send, because the response may arrive before the next line runs.
@@ -194,9 +231,14 @@ public sealed class CallConnection : IAsyncDisposable
 
         foreach ((ulong id, PendingCall call) in late)
         {
-            Abandon(id, Planted.TimeoutMeansNotSent
-                ? new CallNotSentException("")
-                : new CallUnansweredException($"{_address} didn't answer within {call.Timeout.TotalSeconds:0.###} s."));
+            Abandon(
+                id,
+                Planted.TimeoutMeansNotSent
+                    ? new CallNotSentException("")
+                    : new CallUnansweredException(
+                        $"{_address} didn't answer within {call.Timeout.TotalSeconds:0.###} s."
+                    )
+            );
         }
     }
 
@@ -225,7 +267,11 @@ public sealed class CallConnection : IAsyncDisposable
         _dialed.Connection.Abort();
         string? read = await reading;
         await _dialed.Connection.DisposeAsync();
-        FailAll(_isSilent ? $"Nothing was heard for {_options.SilenceMax.TotalSeconds:0.###} s." : written ?? read ?? "It was closed.");
+        FailAll(
+            _isSilent
+                ? $"Nothing was heard for {_options.SilenceMax.TotalSeconds:0.###} s."
+                : written ?? read ?? "It was closed."
+        );
     }
 
     private void FailAll(string why)
@@ -241,9 +287,15 @@ public sealed class CallConnection : IAsyncDisposable
 
         foreach (PendingCall call in calls)
         {
-            call.Fail(call.Position > taken || Planted.LostMeansNotSent
-                ? new CallNotSentException($"The connection to {_address} was lost before the request was sent. {why}")
-                : new CallUnansweredException($"The connection to {_address} was lost before the answer came. {why}"));
+            call.Fail(
+                call.Position > taken || Planted.LostMeansNotSent
+                    ? new CallNotSentException(
+                        $"The connection to {_address} was lost before the request was sent. {why}"
+                    )
+                    : new CallUnansweredException(
+                        $"The connection to {_address} was lost before the answer came. {why}"
+                    )
+            );
         }
     }
 
@@ -309,7 +361,10 @@ public sealed class CallConnection : IAsyncDisposable
         {
             _timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
-        else if (_time.GetElapsedTime(Volatile.Read(ref _heard)) >= _options.SilenceMax && !_outbox.IsWritingLong(_options.SilenceMax))
+        else if (
+            _time.GetElapsedTime(Volatile.Read(ref _heard)) >= _options.SilenceMax
+            && !_outbox.IsWritingLong(_options.SilenceMax)
+        )
         {
             _isSilent = true;
             _dialed.Connection.Abort();

@@ -6,25 +6,19 @@ namespace Graft.Network;
 public abstract class CallException : IOException
 {
     private protected CallException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 }
 
 /// <summary>The request never left this process. It is safe to retry, on this node or another.</summary>
 public sealed class CallNotSentException : CallException
 {
     internal CallNotSentException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 }
 
 /// <summary>The outcome is unknown: the request may have been received and may take effect now or later.</summary>
 public sealed class CallUnansweredException : CallException
 {
     internal CallUnansweredException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 }

@@ -52,7 +52,13 @@ public sealed class CallLine : IAsyncDisposable
     /// <param name="hops">The number of times the request has been forwarded, including this time.</param>
     /// <param name="cancellation">Cancels the wait. Does not undo the call's effects.</param>
     public async ValueTask<CallReply> CallAsync(
-        ushort method, GroupId group, ReadOnlyMemory<byte> body, TimeSpan timeout, byte hops, CancellationToken cancellation)
+        ushort method,
+        GroupId group,
+        ReadOnlyMemory<byte> body,
+        TimeSpan timeout,
+        byte hops,
+        CancellationToken cancellation
+    )
     {
         long began = _time.GetTimestamp();
         CallConnection connection;
@@ -121,6 +127,7 @@ public sealed class CallLine : IAsyncDisposable
     }
 
 #pragma warning disable VSTHRD002 // The task has completed.
-    private static bool IsUp(Task<CallConnection> opened) => opened.IsCompletedSuccessfully && opened.Result.WhyClosed is null;
+    private static bool IsUp(Task<CallConnection> opened) =>
+        opened.IsCompletedSuccessfully && opened.Result.WhyClosed is null;
 #pragma warning restore VSTHRD002
 }

@@ -41,5 +41,8 @@ public sealed class CallRequest
     public bool Push(ReadOnlySpan<byte> item) =>
         item.Length <= WireLimits.ItemBytesMax
             ? _outbox.TryAdd(FrameType.Item, _id, item, default, out _)
-            : throw new ArgumentException($"{item.Length} bytes are more than the {WireLimits.ItemBytesMax} that an item may have.", nameof(item));
+            : throw new ArgumentException(
+                $"{item.Length} bytes are more than the {WireLimits.ItemBytesMax} that an item may have.",
+                nameof(item)
+            );
 }

@@ -27,13 +27,15 @@ internal sealed class DeadlineTimer : IAsyncDisposable
     {
         (_time, _onDue) = (time, look);
         _timer = time.CreateTimer(
-            static timer => ((DeadlineTimer)timer!).OnTimer(), this,
-            Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            static timer => ((DeadlineTimer)timer!).OnTimer(),
+            this,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     /// <summary>Returns the timestamp that lies the given interval in the future.</summary>
-    internal long After(TimeSpan time) =>
-        _time.GetTimestamp() + (long)(time.TotalSeconds * _time.TimestampFrequency);
+    internal long After(TimeSpan time) => _time.GetTimestamp() + (long)(time.TotalSeconds * _time.TimestampFrequency);
 
     /// <summary>Schedules the callback to run no later than the given timestamp.</summary>
     internal void Set(long deadline)
@@ -47,7 +49,12 @@ internal sealed class DeadlineTimer : IAsyncDisposable
 
             _next = deadline;
             TimeSpan left = _time.GetElapsedTime(_time.GetTimestamp(), deadline) + Slack;
-            _timer.Change(left < Slack ? Slack : left > WaitMax ? WaitMax : left, Timeout.InfiniteTimeSpan);
+            _timer.Change(
+                left < Slack ? Slack
+                    : left > WaitMax ? WaitMax
+                    : left,
+                Timeout.InfiniteTimeSpan
+            );
         }
     }
 

@@ -10,7 +10,8 @@ namespace Graft.Network;
 /// <param name="deadline">The deadline, as a timestamp.</param>
 /// <param name="onItem">Receives items pushed before the response.</param>
 internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadline, Action<ReadOnlyMemory<byte>>? onItem)
-    : IValueTaskSource<CallReply>, ILongWork
+    : IValueTaskSource<CallReply>,
+        ILongWork
 {
     private ManualResetValueTaskSourceCore<CallReply> _source = new() { RunContinuationsAsynchronously = true };
     private CallReply _reply;
@@ -52,6 +53,9 @@ internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadlin
     ValueTaskSourceStatus IValueTaskSource<CallReply>.GetStatus(short token) => _source.GetStatus(token);
 
     void IValueTaskSource<CallReply>.OnCompleted(
-        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
-        _source.OnCompleted(continuation, state, token, flags);
+        Action<object?> continuation,
+        object? state,
+        short token,
+        ValueTaskSourceOnCompletedFlags flags
+    ) => _source.OnCompleted(continuation, state, token, flags);
 }

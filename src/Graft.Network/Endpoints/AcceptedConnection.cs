@@ -12,7 +12,10 @@ internal sealed class AcceptedConnection(ulong number, IConnection connection)
     internal IConnection Connection { get; } = connection;
 
     /// <summary>The remote address, without the port.</summary>
-    internal string Address { get; } = connection.RemoteName.LastIndexOf(':') is > 0 and var colon ? connection.RemoteName[..colon] : connection.RemoteName;
+    internal string Address { get; } =
+        connection.RemoteName.LastIndexOf(':') is > 0 and var colon
+            ? connection.RemoteName[..colon]
+            : connection.RemoteName;
 
     /// <summary>
     /// Completes with the outcome of the serving loop. It exists before the loop starts, so a concurrent disposal also

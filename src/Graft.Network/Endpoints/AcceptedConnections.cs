@@ -45,8 +45,10 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
             {
                 // Evict the oldest connection of the address that has the most. A legitimate client would have sent its
                 // handshake long ago.
-                displaced = _unheard.Values.GroupBy(static each => each.Address, StringComparer.Ordinal)
-                    .MaxBy(static from => from.Count())!.First();
+                displaced = _unheard
+                    .Values.GroupBy(static each => each.Address, StringComparer.Ordinal)
+                    .MaxBy(static from => from.Count())!
+                    .First();
                 displaced.IsEvicted = true;
                 _unheard.Remove(displaced.Number);
             }
@@ -101,9 +103,14 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
         if (older is not null)
         {
             older.Retire();
-            endpoint.Host.Happened(new NetworkEvent(
-                NetworkEventKind.ConnectionReplaced, served.Connection.RemoteName, hello.Node,
-                "A newer connection replaces an older one."));
+            endpoint.Host.Happened(
+                new NetworkEvent(
+                    NetworkEventKind.ConnectionReplaced,
+                    served.Connection.RemoteName,
+                    hello.Node,
+                    "A newer connection replaces an older one."
+                )
+            );
         }
 
         return null;
@@ -113,7 +120,8 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
     // a zombie process or runs on a copy of the node's disk (bug museum M04).
     private HelloRefusal? CheckIncarnation_NeedsLock(Hello hello) =>
         hello is { Kind: ConnectionKind.Peer, Node: { } node } && _peerRecords.TryGetValue(node, out PeerRecord? known)
-            ? known.Validate(hello) : null;
+            ? known.Validate(hello)
+            : null;
 
     // Nodes and clients have separate limits. Otherwise many clients could take every slot and keep a disconnected node
     // from ever reconnecting.
@@ -125,8 +133,11 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
         if (taken >= places)
         {
             return new HelloRefusal(
-                RefusalCode.Busy, (ulong)taken, (ulong)places,
-                $"{taken} connections of {(isNode ? "nodes" : "clients")} are open here, as many as may be.");
+                RefusalCode.Busy,
+                (ulong)taken,
+                (ulong)places,
+                $"{taken} connections of {(isNode ? "nodes" : "clients")} are open here, as many as may be."
+            );
         }
 
         // Reserve the last quarter for clients at other addresses.
@@ -134,8 +145,11 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
         if (!isNode && taken >= most && CountClients_NeedsLock(served.Address) is var own && own >= most)
         {
             return new HelloRefusal(
-                RefusalCode.Busy, (ulong)own, (ulong)places,
-                $"{own} connections of clients at {served.Address} are open here, as many as one address may have.");
+                RefusalCode.Busy,
+                (ulong)own,
+                (ulong)places,
+                $"{own} connections of clients at {served.Address} are open here, as many as one address may have."
+            );
         }
 
         _unheard.Remove(served.Number);
@@ -167,8 +181,11 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
     {
         lock (_gate)
         {
-            if (receiver is not null && _receivers.TryGetValue(receiver.Node, out PeerReceiver? current)
-                && current == receiver)
+            if (
+                receiver is not null
+                && _receivers.TryGetValue(receiver.Node, out PeerReceiver? current)
+                && current == receiver
+            )
             {
                 _receivers.Remove(receiver.Node);
             }

@@ -57,12 +57,15 @@ internal sealed class Acceptor
 
         if (displaced is not null)
         {
-            _endpoint.Host.Happened(new NetworkEvent(
-                NetworkEventKind.TooManyConnections,
-                displaced.Connection.RemoteName,
-                null,
-                $"{_options.UnheardConnectionsMax} connections had said nothing yet; "
-                    + "the oldest was closed for one more."));
+            _endpoint.Host.Happened(
+                new NetworkEvent(
+                    NetworkEventKind.TooManyConnections,
+                    displaced.Connection.RemoteName,
+                    null,
+                    $"{_options.UnheardConnectionsMax} connections had said nothing yet; "
+                        + "the oldest was closed for one more."
+                )
+            );
             displaced.Connection.Abort();
         }
 
@@ -87,8 +90,14 @@ internal sealed class Acceptor
             }
             catch (IOException exception)
             {
-                _endpoint.Host.Happened(new NetworkEvent(
-                    NetworkEventKind.ListenerFailed, listener.Address.ToString(), null, exception.Message));
+                _endpoint.Host.Happened(
+                    new NetworkEvent(
+                        NetworkEventKind.ListenerFailed,
+                        listener.Address.ToString(),
+                        null,
+                        exception.Message
+                    )
+                );
             }
             catch (OperationCanceledException)
             {
@@ -123,8 +132,9 @@ internal sealed class Acceptor
                 string? error = await ServeAsync(served, reader, hello);
                 if (error is not null && !_endpoint.Stopping.IsCancellationRequested)
                 {
-                    _endpoint.Host.Happened(new NetworkEvent(
-                        NetworkEventKind.ConnectionBroken, connection.RemoteName, hello.Node, error));
+                    _endpoint.Host.Happened(
+                        new NetworkEvent(NetworkEventKind.ConnectionBroken, connection.RemoteName, hello.Node, error)
+                    );
                 }
             }
         }
@@ -172,8 +182,8 @@ internal sealed class Acceptor
             bool isThere = kind is not null && await reader.MoveNextAsync();
             if (!isThere)
             {
-                string why = watch.HasExpired
-                    ? $"Its hello wasn't complete after {_options.HelloTimeout.TotalSeconds:0.###} s."
+                string why =
+                    watch.HasExpired ? $"Its hello wasn't complete after {_options.HelloTimeout.TotalSeconds:0.###} s."
                     : kind is null ? "It doesn't speak our protocol."
                     : reader.Error ?? "It ended before its hello.";
                 ReportIncomplete(served, why);
@@ -182,14 +192,18 @@ internal sealed class Acceptor
 
             byte[] said = reader.Body.ToArray();
             Hello? hello = reader.Header.Type == FrameType.Hello ? HelloCodec.TryReadHello(kind!.Value, said) : null;
-            HelloRefusal? refusal = hello is null
-                ? new HelloRefusal(RefusalCode.Malformed, 0, 0, "The hello can't be read.")
+            HelloRefusal? refusal =
+                hello is null ? new HelloRefusal(RefusalCode.Malformed, 0, 0, "The hello can't be read.")
                 : _isDraining ? new HelloRefusal(RefusalCode.Draining, 0, 0, $"{_options.Node} is shutting down.")
                 : HelloRules.Check(hello, _endpoint.Host.Cluster, _options.Node, _options.Incarnation)
                     ?? HelloRules.CheckTarget(hello, _endpoint.Advertised);
             byte[] proof = [];
-            if (refusal is null && hello!.Login is { } login
-                && _endpoint.Host.Logins is { } logins && logins.Asks(login))
+            if (
+                refusal is null
+                && hello!.Login is { } login
+                && _endpoint.Host.Logins is { } logins
+                && logins.Asks(login)
+            )
             {
                 (hello, refusal, proof) = await AuthenticateAsync(connection, reader, hello, said, login, logins);
             }
@@ -205,9 +219,7 @@ internal sealed class Acceptor
 
             // Closing immediately could lose the refusal that we just wrote, so wait for the other side to close or for
             // the timeout.
-            while (await reader.MoveNextAsync())
-            {
-            }
+            while (await reader.MoveNextAsync()) { }
 
             return null;
         }
@@ -222,14 +234,21 @@ internal sealed class Acceptor
     {
         if (!served.IsEvicted)
         {
-            _endpoint.Host.Happened(new NetworkEvent(
-                NetworkEventKind.HelloIncomplete, served.Connection.RemoteName, null, why));
+            _endpoint.Host.Happened(
+                new NetworkEvent(NetworkEventKind.HelloIncomplete, served.Connection.RemoteName, null, why)
+            );
         }
     }
 
     // Runs challenge-response authentication. On success, also returns this side's proof for mutual authentication.
     private async Task<(Hello, HelloRefusal?, byte[])> AuthenticateAsync(
-        IConnection connection, FrameReader reader, Hello hello, byte[] said, Login login, ILogins logins)
+        IConnection connection,
+        FrameReader reader,
+        Hello hello,
+        byte[] said,
+        Login login,
+        ILogins logins
+    )
     {
         Verifier? verifier;
         try
@@ -246,13 +265,16 @@ internal sealed class Acceptor
             return (
                 hello,
                 new HelloRefusal(RefusalCode.Busy, 0, 0, "Too many logins from there have failed; try again later."),
-                []);
+                []
+            );
         }
 
         byte[] challenge = Challenge.Of(verifier).Encode();
         await Dialer.WriteFrameAsync(connection.Output, FrameType.Challenge, 0, challenge);
         byte[] transcript = Challenge.Transcript(hello.Kind, said, challenge, hello.Target);
-        bool isProved = await reader.MoveNextAsync() && reader.Header.Type == FrameType.Proof
+        bool isProved =
+            await reader.MoveNextAsync()
+            && reader.Header.Type == FrameType.Proof
             && verifier.Accepts(reader.Body.ToArray(), transcript);
         logins.Tell(login, connection.RemoteName, isProved);
         return isProved
@@ -260,7 +282,8 @@ internal sealed class Acceptor
             : (
                 hello,
                 new HelloRefusal(RefusalCode.Unauthorized, 0, 0, "There is no such login, or it has another password."),
-                []);
+                []
+            );
     }
 
     private async Task ReplyAsync(IConnection connection, Hello? hello, HelloRefusal? refusal, byte[] proof)
@@ -268,13 +291,18 @@ internal sealed class Acceptor
         byte[] body = new byte[WireLimits.HelloBytesMax];
         if (refusal is not null)
         {
-            _endpoint.Host.Happened(new NetworkEvent(
-                NetworkEventKind.HelloRefused, connection.RemoteName, hello?.Node, refusal.ToString())
-            {
-                Hello = hello,
-            });
+            _endpoint.Host.Happened(
+                new NetworkEvent(NetworkEventKind.HelloRefused, connection.RemoteName, hello?.Node, refusal.ToString())
+                {
+                    Hello = hello,
+                }
+            );
             await Dialer.WriteFrameAsync(
-                connection.Output, FrameType.Refused, 0, body.AsMemory(0, HelloCodec.Write(refusal, body)));
+                connection.Output,
+                FrameType.Refused,
+                0,
+                body.AsMemory(0, HelloCodec.Write(refusal, body))
+            );
             return;
         }
 
@@ -290,7 +318,11 @@ internal sealed class Acceptor
             Proof = proof,
         };
         await Dialer.WriteFrameAsync(
-            connection.Output, FrameType.Welcome, 0, body.AsMemory(0, HelloCodec.Write(welcome, body)));
+            connection.Output,
+            FrameType.Welcome,
+            0,
+            body.AsMemory(0, HelloCodec.Write(welcome, body))
+        );
     }
 
     private async Task<string?> ReceiveAsync(AcceptedConnection served, FrameReader reader, Hello hello)

@@ -76,7 +76,8 @@ internal sealed class CallServer
 
         // A caller disconnects once it has its responses, and the OS may report that as a reset, so a lost connection
         // is not an error.
-        return isSilent ? $"Nothing was heard, or nothing read, for {_options.SilenceMax.TotalSeconds:0.###} s."
+        return isSilent
+            ? $"Nothing was heard, or nothing read, for {_options.SilenceMax.TotalSeconds:0.###} s."
             : error ?? (reader.IsLost ? null : reader.Error);
     }
 
@@ -103,8 +104,15 @@ internal sealed class CallServer
 
     private string? Begin(ulong id, in ReadOnlySequence<byte> body)
     {
-        if (!CallCodec.TryReadRequest(
-            body, out ushort method, out Consensus.GroupId group, out byte hops, out TimeSpan remaining))
+        if (
+            !CallCodec.TryReadRequest(
+                body,
+                out ushort method,
+                out Consensus.GroupId group,
+                out byte hops,
+                out TimeSpan remaining
+            )
+        )
         {
             return "It sent a request that can't be read.";
         }
@@ -153,7 +161,9 @@ internal sealed class CallServer
             reply = await _endpoint.Host.ServeAsync(request, call.Cancellation.Token);
             if (reply.Body.Length > WireLimits.CallBodyBytesMax)
             {
-                throw new InvalidOperationException($"An answer of {reply.Body.Length} bytes is longer than {WireLimits.CallBodyBytesMax}.");
+                throw new InvalidOperationException(
+                    $"An answer of {reply.Body.Length} bytes is longer than {WireLimits.CallBodyBytesMax}."
+                );
             }
         }
         catch (OperationCanceledException) when (call.Cancellation.IsCancellationRequested)
@@ -166,8 +176,14 @@ internal sealed class CallServer
 #pragma warning restore CA1031
         {
             reply = new CallReply(CallStatus.Failed, default);
-            _endpoint.Host.Happened(new NetworkEvent(
-                NetworkEventKind.CallFailed, _connection.RemoteName, _hello.Node, $"Method {request.Method}: {exception.GetType().Name}: {exception.Message}"));
+            _endpoint.Host.Happened(
+                new NetworkEvent(
+                    NetworkEventKind.CallFailed,
+                    _connection.RemoteName,
+                    _hello.Node,
+                    $"Method {request.Method}: {exception.GetType().Name}: {exception.Message}"
+                )
+            );
         }
 
         bool isWanted;
@@ -235,7 +251,9 @@ internal sealed class CallServer
 
         if (!reply.Body.IsEmpty)
         {
-            ReportOverload($"There was no room for an answer of {reply.Body.Length} bytes, and the caller was told so.");
+            ReportOverload(
+                $"There was no room for an answer of {reply.Body.Length} bytes, and the caller was told so."
+            );
         }
 
         return false;
@@ -247,13 +265,16 @@ internal sealed class CallServer
         reply.ChangedNothing && CanEverBeSent(reply) ? Overloaded : new CallReply(CallStatus.Failed, default);
 
     // A response larger than the whole outbox would block the queue forever.
-    private bool CanEverBeSent(CallReply reply) => FrameHeader.Size + CallCodec.ResponseHeadBytes + reply.Body.Length <= _options.QueuedBytesMax;
+    private bool CanEverBeSent(CallReply reply) =>
+        FrameHeader.Size + CallCodec.ResponseHeadBytes + reply.Body.Length <= _options.QueuedBytesMax;
 
     private void SendWaiting()
     {
         lock (_gate)
         {
-            while (_responses.TryPeek(out (ulong Id, CallReply Reply, int Held) answer) && TrySend(answer.Id, answer.Reply))
+            while (
+                _responses.TryPeek(out (ulong Id, CallReply Reply, int Held) answer) && TrySend(answer.Id, answer.Reply)
+            )
             {
                 _responses.Dequeue();
                 Leave(answer.Held);
@@ -269,7 +290,9 @@ internal sealed class CallServer
     }
 
     private void ReportOverload(string why) =>
-        _endpoint.Host.Happened(new NetworkEvent(NetworkEventKind.CallOverloaded, _connection.RemoteName, _hello.Node, why));
+        _endpoint.Host.Happened(
+            new NetworkEvent(NetworkEventKind.CallOverloaded, _connection.RemoteName, _hello.Node, why)
+        );
 
     private void Cancel(ulong id)
     {
@@ -331,9 +354,7 @@ internal sealed class CallServer
         {
             call?.Cancellation.Cancel();
         }
-        catch (ObjectDisposedException)
-        {
-        }
+        catch (ObjectDisposedException) { }
     }
 
     private bool TryEnter(int bytes)

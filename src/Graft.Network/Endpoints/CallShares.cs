@@ -32,7 +32,8 @@ internal sealed class CallShares(int callsMax, long bytesMax)
         lock (_gate)
         {
             (ByteBudget budget, int connections) = _shares.TryGetValue(owner, out (ByteBudget, int) share)
-                ? share : (new ByteBudget(callsMax - (callsMax / 4), bytesMax - (bytesMax / 4)), 0);
+                ? share
+                : (new ByteBudget(callsMax - (callsMax / 4), bytesMax - (bytesMax / 4)), 0);
             _shares[owner] = (budget, connections + 1);
             return budget;
         }

@@ -31,7 +31,12 @@ public sealed class Endpoint : IAsyncDisposable
     /// <param name="host">Handles incoming messages and requests.</param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public Endpoint(
-        EndpointOptions options, INetwork network, TimeProvider time, SeededRandom random, IEndpointHost host)
+        EndpointOptions options,
+        INetwork network,
+        TimeProvider time,
+        SeededRandom random,
+        IEndpointHost host
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(network);
@@ -140,9 +145,14 @@ public sealed class Endpoint : IAsyncDisposable
     /// <param name="hops">The number of times the request has been forwarded, including this time.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     public ValueTask<CallReply> CallAsync(
-        NodeId node, ushort method, GroupId group, ReadOnlyMemory<byte> body, TimeSpan timeout, byte hops,
-        CancellationToken cancellation) =>
-        _callLines.To(node).CallAsync(method, group, body, timeout, hops, cancellation);
+        NodeId node,
+        ushort method,
+        GroupId group,
+        ReadOnlyMemory<byte> body,
+        TimeSpan timeout,
+        byte hops,
+        CancellationToken cancellation
+    ) => _callLines.To(node).CallAsync(method, group, body, timeout, hops, cancellation);
 
     /// <summary>
     /// Gets or creates the link to a node. Once created, the link keeps a connection open. Thread-safe.
@@ -234,8 +244,12 @@ public sealed class Endpoint : IAsyncDisposable
         PeerLink[] idle;
         lock (_gate)
         {
-            idle = [.. _links.Values.Where(link => link.Status is { IsConnected: false } status
-                && status.Since <= before && !isNeeded(link.Node))];
+            idle =
+            [
+                .. _links.Values.Where(link =>
+                    link.Status is { IsConnected: false } status && status.Since <= before && !isNeeded(link.Node)
+                ),
+            ];
             _ended.RemoveAll(task => task.IsCompleted);
             foreach (PeerLink link in idle)
             {

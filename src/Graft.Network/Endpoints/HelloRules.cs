@@ -23,7 +23,8 @@ public static class HelloRules
                 RefusalCode.VersionUnknown,
                 Packed(hello.Versions),
                 Packed(VersionRange.Spoken),
-                $"You speak versions {hello.Versions} of the protocol, this node {VersionRange.Spoken}.");
+                $"You speak versions {hello.Versions} of the protocol, this node {VersionRange.Spoken}."
+            );
         }
 
         // A node that sees its own id has reached itself or a copy of itself. Neither is a peer (bug museum L06).
@@ -35,7 +36,8 @@ public static class HelloRules
                 incarnation.Value,
                 hello.Incarnation == incarnation
                     ? $"You are {node} and so am I: the address leads back to you."
-                    : $"You are {node} in life {hello.Incarnation}, and I am {node} in life {incarnation}: one data directory was copied.");
+                    : $"You are {node} in life {hello.Incarnation}, and I am {node} in life {incarnation}: one data directory was copied."
+            );
         }
 
         // For a peer looking for a lost member, a cluster mismatch takes precedence, because its operator has two
@@ -49,10 +51,11 @@ public static class HelloRules
                 expected.Value,
                 node.Value,
                 node == WaitingCall.Expected
-                    ? $"You expect {expected}; at this address is a node without data, which waits for a cluster."
+                        ? $"You expect {expected}; at this address is a node without data, which waits for a cluster."
                     : expected == WaitingCall.Expected
                         ? "You expect a node without data, which waits for a cluster; this one belongs to a cluster."
-                        : $"You expect {expected}; at this address lives {node}.");
+                    : $"You expect {expected}; at this address lives {node}."
+            );
         }
 
         return isOther
@@ -60,7 +63,11 @@ public static class HelloRules
                 RefusalCode.OtherCluster,
                 hello.Cluster.Value,
                 cluster.Value,
-                string.Create(CultureInfo.InvariantCulture, $"You belong to cluster {hello.Cluster}, this node to {cluster}."))
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"You belong to cluster {hello.Cluster}, this node to {cluster}."
+                )
+            )
             : null;
     }
 
@@ -70,8 +77,11 @@ public static class HelloRules
     internal static HelloRefusal? CheckTarget(Hello hello, NodeAddress? advertised) =>
         hello.Target is { } target && target != advertised
             ? new HelloRefusal(
-                RefusalCode.Unauthorized, 0, 0,
-                $"This login is for {target}, and this node is reached at {advertised}.")
+                RefusalCode.Unauthorized,
+                0,
+                0,
+                $"This login is for {target}, and this node is reached at {advertised}."
+            )
             : null;
 
     private static ulong Packed(VersionRange range) => ((ulong)range.Min << 16) | range.Max;

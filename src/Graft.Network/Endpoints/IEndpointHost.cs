@@ -30,9 +30,7 @@ public interface IEndpointHost : IHelloPolicy
     void PeerLost(NodeId node, string why);
 
     /// <summary>Called each time a node refuses a connection attempt of the outbound link.</summary>
-    void PeerRefused(NodeId node, HelloRefusal refusal)
-    {
-    }
+    void PeerRefused(NodeId node, HelloRefusal refusal) { }
 
     /// <summary>
     /// Called when a node has connected to this one and is therefore alive. The outbound link to it, if any, retries

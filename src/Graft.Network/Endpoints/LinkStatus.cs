@@ -28,4 +28,5 @@ public readonly record struct LinkStatus(
     int QueuedBytes,
     TimeSpan? RoundTrip,
     long Drops,
-    TimeSpan? ClockOffset);
+    TimeSpan? ClockOffset
+);

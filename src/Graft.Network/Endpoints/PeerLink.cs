@@ -58,8 +58,16 @@ public sealed class PeerLink
             lock (_gate)
             {
                 return new LinkStatus(
-                    _isConnected, _since, _address, _incarnation, _lastError, _outbox?.QueuedBytes ?? 0,
-                    _pings.RoundTrip, Interlocked.Read(ref _drops), _pings.ClockOffset);
+                    _isConnected,
+                    _since,
+                    _address,
+                    _incarnation,
+                    _lastError,
+                    _outbox?.QueuedBytes ?? 0,
+                    _pings.RoundTrip,
+                    Interlocked.Read(ref _drops),
+                    _pings.ClockOffset
+                );
             }
         }
     }
@@ -260,8 +268,15 @@ public sealed class PeerLink
                 Log = _endpoint.Host.Log,
             };
             dialed = await Dialer.DialAsync(
-                _endpoint.Network, address, hello, _endpoint.Host.Credential,
-                _options.ConnectTimeout, _options.HelloTimeout, _time, _closing.Token);
+                _endpoint.Network,
+                address,
+                hello,
+                _endpoint.Host.Credential,
+                _options.ConnectTimeout,
+                _options.HelloTimeout,
+                _time,
+                _closing.Token
+            );
         }
         catch (Exception exception) when (ConnectionFaults.Is(exception))
         {
@@ -275,7 +290,8 @@ public sealed class PeerLink
             if (isNews && !_closing.IsCancellationRequested)
             {
                 _endpoint.Host.Happened(
-                    new NetworkEvent(NetworkEventKind.LinkFailed, address.ToString(), Node, exception.Message));
+                    new NetworkEvent(NetworkEventKind.LinkFailed, address.ToString(), Node, exception.Message)
+                );
             }
 
             return false;
@@ -355,8 +371,10 @@ public sealed class PeerLink
         string? error = null;
         while (error is null && await reader.MoveNextAsync())
         {
-            error = reader.Header.Type == FrameType.Pong ? null
-                : $"It sent a frame of type {reader.Header.Type} to the dialing side of a peer connection.";
+            error =
+                reader.Header.Type == FrameType.Pong
+                    ? null
+                    : $"It sent a frame of type {reader.Header.Type} to the dialing side of a peer connection.";
             OnPong(reader.Header.Id, PongBody.TryRead(reader.Body));
         }
 

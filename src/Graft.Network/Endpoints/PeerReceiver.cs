@@ -88,7 +88,9 @@ internal sealed class PeerReceiver
         }
 
         InlineWork.End();
-        return watch.HasExpired ? $"Nothing was heard for {_endpoint.Options.SilenceMax.TotalSeconds:0.###} s." : error ?? reader.Error;
+        return watch.HasExpired
+            ? $"Nothing was heard for {_endpoint.Options.SilenceMax.TotalSeconds:0.###} s."
+            : error ?? reader.Error;
     }
 
     private async ValueTask<string?> SendPongAsync(ulong ping)
@@ -176,7 +178,9 @@ internal sealed class PeerReceiver
     }
 
     private void ReportDropped(string why) =>
-        _endpoint.Host.Happened(new NetworkEvent(NetworkEventKind.AppendDropped, _connection.RemoteName, _ends.From, why));
+        _endpoint.Host.Happened(
+            new NetworkEvent(NetworkEventKind.AppendDropped, _connection.RemoteName, _ends.From, why)
+        );
 
     private void ReleaseAll()
     {

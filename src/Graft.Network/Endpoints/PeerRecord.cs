@@ -22,7 +22,8 @@ internal sealed class PeerRecord(Incarnation incarnation, LogExtent log)
         set => Volatile.Write(ref _heardAt, value);
     }
 
-    internal void RecordDurable(ulong batch) => Volatile.Write(ref _durable, Math.Max(batch, Volatile.Read(ref _durable)));
+    internal void RecordDurable(ulong batch) =>
+        Volatile.Write(ref _durable, Math.Max(batch, Volatile.Read(ref _durable)));
 
     /// <summary>
     /// Returns a refusal if the handshake cannot come from the same data directory, with or without a restart, and null
@@ -36,7 +37,8 @@ internal sealed class PeerRecord(Incarnation incarnation, LogExtent log)
                 RefusalCode.EarlierLife,
                 hello.Incarnation.Value,
                 incarnation.Value,
-                $"You are {hello.Node} in life {hello.Incarnation}; life {incarnation} of it has been here.");
+                $"You are {hello.Node} in life {hello.Incarnation}; life {incarnation} of it has been here."
+            );
         }
 
         if (hello.Incarnation == incarnation && hello.Log.Start != log.Start && hello.Log.Start != 0 && log.Start != 0)
@@ -46,7 +48,8 @@ internal sealed class PeerRecord(Incarnation incarnation, LogExtent log)
                 hello.Log.Durable,
                 Volatile.Read(ref _durable),
                 $"You are {hello.Node} in life {incarnation}, and began that life once more. Your data directory is an "
-                    + "older copy.");
+                    + "older copy."
+            );
         }
 
         // A node writes to its log at startup, before any handshake. So compare a new incarnation by the log that it
@@ -59,7 +62,8 @@ internal sealed class PeerRecord(Incarnation incarnation, LogExtent log)
                 RefusalCode.OlderLog,
                 has,
                 reached,
-                $"You are {hello.Node}, and your log ends at batch {has}; it had reached {reached}. Your data directory is an older copy.")
+                $"You are {hello.Node}, and your log ends at batch {has}; it had reached {reached}. Your data directory is an older copy."
+            )
             : null;
     }
 }

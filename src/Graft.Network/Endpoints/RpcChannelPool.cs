@@ -53,7 +53,8 @@ internal sealed class RpcChannelPool(Endpoint endpoint)
 
     private async Task<CallConnection> OpenAsync(NodeId node)
     {
-        NodeAddress address = endpoint.FindPeer(node)?.Address ?? endpoint.FindAddress?.Invoke(node)
+        NodeAddress address = endpoint.FindPeer(node)?.Address
+            ?? endpoint.FindAddress?.Invoke(node)
             ?? throw new IOException($"Nobody has said where {node} is.");
         EndpointOptions limits = endpoint.Options;
         var options = new CallConnectionOptions

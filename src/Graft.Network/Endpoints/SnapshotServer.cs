@@ -23,10 +23,16 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
             while (error is null && await reader.MoveNextAsync())
             {
                 watch.Touch();
-                error = reader.Header.Type == FrameType.Fetch
-                    && SnapshotCodec.TryReadFetch(reader.Body.ToArray(), out GroupId group, out EntryId last, out long offset)
-                    ? await ServeFetchAsync(group, last, offset, watch, endpoint.Stopping)
-                    : "It sent something else than a fetch on a snapshot connection.";
+                error =
+                    reader.Header.Type == FrameType.Fetch
+                    && SnapshotCodec.TryReadFetch(
+                        reader.Body.ToArray(),
+                        out GroupId group,
+                        out EntryId last,
+                        out long offset
+                    )
+                        ? await ServeFetchAsync(group, last, offset, watch, endpoint.Stopping)
+                        : "It sent something else than a fetch on a snapshot connection.";
             }
         }
         catch (Exception exception) when (ConnectionFaults.Is(exception))
@@ -34,10 +40,18 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
             error = exception.Message;
         }
 
-        return watch.HasExpired ? $"It took nothing for {_options.SnapshotPatience.TotalSeconds:0.###} s." : error ?? reader.Error;
+        return watch.HasExpired
+            ? $"It took nothing for {_options.SnapshotPatience.TotalSeconds:0.###} s."
+            : error ?? reader.Error;
     }
 
-    private async Task<string?> ServeFetchAsync(GroupId group, EntryId last, long offset, ConnectionWatch watch, CancellationToken cancellation)
+    private async Task<string?> ServeFetchAsync(
+        GroupId group,
+        EntryId last,
+        long offset,
+        ConnectionWatch watch,
+        CancellationToken cancellation
+    )
     {
         if (!endpoint.Snapshots.TryEnter())
         {
@@ -54,7 +68,10 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
             }
             else if (offset > source.TotalBytes)
             {
-                await RefuseAsync(SnapshotRefusal.BehindEnd, $"The snapshot has {source.TotalBytes} bytes; offset {offset} lies behind them.");
+                await RefuseAsync(
+                    SnapshotRefusal.BehindEnd,
+                    $"The snapshot has {source.TotalBytes} bytes; offset {offset} lies behind them."
+                );
             }
             else
             {
@@ -69,9 +86,18 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
         }
     }
 
-    private async Task<string?> SendAsync(ISnapshotSource source, long offset, ConnectionWatch watch, CancellationToken cancellation)
+    private async Task<string?> SendAsync(
+        ISnapshotSource source,
+        long offset,
+        ConnectionWatch watch,
+        CancellationToken cancellation
+    )
     {
-        byte[] buffer = ArrayPool<byte>.Shared.Rent(FrameHeader.Size + SnapshotCodec.ChunkHeadBytes + Math.Max(_options.SnapshotChunkBytes, SnapshotCodec.HeaderBytes));
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(
+            FrameHeader.Size
+                + SnapshotCodec.ChunkHeadBytes
+                + Math.Max(_options.SnapshotChunkBytes, SnapshotCodec.HeaderBytes)
+        );
         try
         {
             Memory<byte> body = buffer.AsMemory(FrameHeader.Size);
@@ -87,7 +113,12 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
                     watch.Touch();
                 }
 
-                int read = await ReadAsync(source, offset, body.Slice(SnapshotCodec.ChunkHeadBytes, wanted), cancellation);
+                int read = await ReadAsync(
+                    source,
+                    offset,
+                    body.Slice(SnapshotCodec.ChunkHeadBytes, wanted),
+                    cancellation
+                );
                 if (read != wanted)
                 {
                     await RefuseAsync(SnapshotRefusal.Unreadable, $"The snapshot can't be read at {offset}.");
@@ -108,7 +139,12 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
         }
     }
 
-    private static async ValueTask<int> ReadAsync(ISnapshotSource source, long offset, Memory<byte> buffer, CancellationToken cancellation)
+    private static async ValueTask<int> ReadAsync(
+        ISnapshotSource source,
+        long offset,
+        Memory<byte> buffer,
+        CancellationToken cancellation
+    )
     {
         try
         {
@@ -142,8 +178,15 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
 
     private async Task RefuseAsync(SnapshotRefusal refusal, string text)
     {
-        endpoint.Host.Happened(new NetworkEvent(NetworkEventKind.SnapshotBroken, connection.RemoteName, hello.Node, text));
+        endpoint.Host.Happened(
+            new NetworkEvent(NetworkEventKind.SnapshotBroken, connection.RemoteName, hello.Node, text)
+        );
         byte[] body = new byte[WireLimits.HelloBytesMax];
-        await Dialer.WriteFrameAsync(connection.Output, FrameType.FetchRefused, 0, body.AsMemory(0, SnapshotCodec.WriteRefusal(body, refusal, text)));
+        await Dialer.WriteFrameAsync(
+            connection.Output,
+            FrameType.FetchRefused,
+            0,
+            body.AsMemory(0, SnapshotCodec.WriteRefusal(body, refusal, text))
+        );
     }
 }

@@ -11,7 +11,8 @@ internal sealed record Challenge(UInt128 Nonce, int Iterations, byte[] Salt)
 {
     private const int HeadBytes = 16 + sizeof(int) + 1;
 
-    internal static Challenge Of(Verifier verifier) => new(Entropy.Nonce(), verifier.Iterations, verifier.Salt.ToArray());
+    internal static Challenge Of(Verifier verifier) =>
+        new(Entropy.Nonce(), verifier.Iterations, verifier.Salt.ToArray());
 
     internal byte[] Encode()
     {
@@ -48,7 +49,11 @@ internal sealed record Challenge(UInt128 Nonce, int Iterations, byte[] Salt)
     /// The <see cref="Hello.Target"/>. The hello contains it too, but a node of version 0.1.0 would not check it there.
     /// </param>
     internal static byte[] Transcript(
-        ConnectionKind kind, ReadOnlySpan<byte> hello, ReadOnlySpan<byte> challenge, NodeAddress? target = null)
+        ConnectionKind kind,
+        ReadOnlySpan<byte> hello,
+        ReadOnlySpan<byte> challenge,
+        NodeAddress? target = null
+    )
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         hash.AppendData([(byte)kind]);

@@ -22,13 +22,17 @@ internal static class Dialer
         TimeSpan connectTimeout,
         TimeSpan helloTimeout,
         TimeProvider time,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         IConnection connection = await ConnectAsync(network, address, connectTimeout, time, cancellation);
         bool isWelcome = false;
         try
         {
-            using CancellationTokenRegistration registration = cancellation.UnsafeRegister(static state => ((IConnection)state!).Abort(), connection);
+            using CancellationTokenRegistration registration = cancellation.UnsafeRegister(
+                static state => ((IConnection)state!).Abort(),
+                connection
+            );
             using var watch = new ConnectionWatch(time, connection, helloTimeout);
             var reader = new FrameReader(connection.Input, WireLimits.HelloBytesMax);
             hello = hello with { Login = credential?.NewLogin() };
@@ -44,9 +48,11 @@ internal static class Dialer
             cancellation.ThrowIfCancellationRequested();
             if (!hasAnswer)
             {
-                throw new IOException(watch.HasExpired
-                    ? $"{address} didn't answer the hello within {helloTimeout.TotalSeconds:0.###} s."
-                    : $"{address} ended the connection during the hello. {reader.Error}".TrimEnd());
+                throw new IOException(
+                    watch.HasExpired
+                        ? $"{address} didn't answer the hello within {helloTimeout.TotalSeconds:0.###} s."
+                        : $"{address} ended the connection during the hello. {reader.Error}".TrimEnd()
+                );
             }
 
             Welcome welcome = ReadWelcome(address, hello, reader);
@@ -72,7 +78,12 @@ internal static class Dialer
     }
 
     /// <summary>Writes and flushes a single frame, such as a handshake frame.</summary>
-    internal static async ValueTask<FlushResult> WriteFrameAsync(PipeWriter output, FrameType type, ulong id, ReadOnlyMemory<byte> body)
+    internal static async ValueTask<FlushResult> WriteFrameAsync(
+        PipeWriter output,
+        FrameType type,
+        ulong id,
+        ReadOnlyMemory<byte> body
+    )
     {
         byte[] frame = ArrayPool<byte>.Shared.Rent(FrameHeader.Size + body.Length);
         FrameHeader.Write(frame, type, body.Length, id);
@@ -84,7 +95,12 @@ internal static class Dialer
     }
 
     private static async ValueTask<IConnection> ConnectAsync(
-        INetwork network, NodeAddress address, TimeSpan timeout, TimeProvider time, CancellationToken cancellation)
+        INetwork network,
+        NodeAddress address,
+        TimeSpan timeout,
+        TimeProvider time,
+        CancellationToken cancellation
+    )
     {
         using var deadline = new CancellationTokenSource(timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, deadline.Token);
@@ -104,9 +120,15 @@ internal static class Dialer
 
     // Sends our proof and returns the proof expected from an acceptor that knows the credential.
     private static async ValueTask<byte[]> ProveAsync(
-        PipeWriter output, Hello hello, byte[] said, Credential credential, byte[] body)
+        PipeWriter output,
+        Hello hello,
+        byte[] said,
+        Credential credential,
+        byte[] body
+    )
     {
-        Challenge challenge = Challenge.TryRead(body) ?? throw new IOException("The other side asks for a proof that this version can't give.");
+        Challenge challenge = Challenge.TryRead(body)
+            ?? throw new IOException("The other side asks for a proof that this version can't give.");
         LoginKeys keys = credential.KeysFor(challenge.Salt, challenge.Iterations);
         byte[] transcript = Challenge.Transcript(hello.Kind, said, body, hello.Target);
         await WriteFrameAsync(output, FrameType.Proof, 0, keys.Prove(transcript));
@@ -115,7 +137,12 @@ internal static class Dialer
 
     // An acceptor that admits us without knowing the secret is an impostor that could read our traffic.
     private static void VerifyServerProof(
-        Hello hello, NodeAddress address, Credential? credential, byte[] expected, Welcome welcome)
+        Hello hello,
+        NodeAddress address,
+        Credential? credential,
+        byte[] expected,
+        Welcome welcome
+    )
     {
         bool isProved = expected.Length > 0 && CryptographicOperations.FixedTimeEquals(expected, welcome.Proof.Span);
         bool isAsked = expected.Length > 0 || credential?.ExpectsProof == true || hello.Target is not null;
@@ -123,7 +150,13 @@ internal static class Dialer
         {
             throw new HelloRefusedException(
                 address,
-                new HelloRefusal(RefusalCode.Unauthorized, 0, 0, "It didn't prove that it knows the secret that this side logs in with."));
+                new HelloRefusal(
+                    RefusalCode.Unauthorized,
+                    0,
+                    0,
+                    "It didn't prove that it knows the secret that this side logs in with."
+                )
+            );
         }
     }
 
@@ -154,11 +187,24 @@ internal static class Dialer
         HelloRefusal? ours = welcome switch
         {
             _ when hello.Versions.Min > welcome.Version || welcome.Version > hello.Versions.Max => new HelloRefusal(
-                RefusalCode.VersionUnknown, hello.Versions.Max, welcome.Version, $"It chose version {welcome.Version}, which isn't offered."),
+                RefusalCode.VersionUnknown,
+                hello.Versions.Max,
+                welcome.Version,
+                $"It chose version {welcome.Version}, which isn't offered."
+            ),
             _ when hello.Expected is { } expected && expected != welcome.Node => new HelloRefusal(
-                RefusalCode.OtherNode, expected.Value, welcome.Node.Value, $"Expected {expected}; there lives {welcome.Node}."),
-            _ when hello.Cluster != welcome.Cluster && hello.Cluster.Value != 0 && welcome.Cluster.Value != 0 => new HelloRefusal(
-                RefusalCode.OtherCluster, hello.Cluster.Value, welcome.Cluster.Value, $"It belongs to cluster {welcome.Cluster}, not to {hello.Cluster}."),
+                RefusalCode.OtherNode,
+                expected.Value,
+                welcome.Node.Value,
+                $"Expected {expected}; there lives {welcome.Node}."
+            ),
+            _ when hello.Cluster != welcome.Cluster && hello.Cluster.Value != 0 && welcome.Cluster.Value != 0 =>
+                new HelloRefusal(
+                    RefusalCode.OtherCluster,
+                    hello.Cluster.Value,
+                    welcome.Cluster.Value,
+                    $"It belongs to cluster {welcome.Cluster}, not to {hello.Cluster}."
+                ),
             _ => null,
         };
         return ours is null ? welcome : throw new HelloRefusedException(address, ours);

@@ -56,11 +56,19 @@ public static class FoundingWatch
     /// <exception cref="IOException">Listening on the address failed.</exception>
     /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
     public static async Task<Hello?> ListenAsync(
-        INetwork network, EndpointOptions options, NodeAddress address, TimeProvider time, CancellationToken cancellation)
+        INetwork network,
+        EndpointOptions options,
+        NodeAddress address,
+        TimeProvider time,
+        CancellationToken cancellation
+    )
     {
         ArgumentNullException.ThrowIfNull(network);
         using var over = new CancellationTokenSource(WaitOf(options), time);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(over.Token, cancellation);
+        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(
+            over.Token,
+            cancellation
+        );
         Hello? heard = null;
         Action<Hello> hear = hello =>
         {
@@ -95,19 +103,38 @@ public static class FoundingWatch
         return heard;
     }
 
-    private static async Task ServeAsync(IConnection connection, EndpointOptions options, TimeProvider time, Action<Hello> hear)
+    private static async Task ServeAsync(
+        IConnection connection,
+        EndpointOptions options,
+        TimeProvider time,
+        Action<Hello> hear
+    )
     {
         try
         {
             using var watch = new ConnectionWatch(time, connection, options.HelloTimeout);
             await ConnectionFaults.OpenAsync(connection, CancellationToken.None);
             var reader = new FrameReader(connection.Input, WireLimits.HelloBytesMax);
-            if (await reader.ReadPreambleAsync() is { } kind && await reader.MoveNextAsync() && reader.Header.Type == FrameType.Hello
-                && HelloCodec.TryReadHello(kind, reader.Body.ToArray()) is { } hello)
+            if (
+                await reader.ReadPreambleAsync() is { } kind
+                && await reader.MoveNextAsync()
+                && reader.Header.Type == FrameType.Hello
+                && HelloCodec.TryReadHello(kind, reader.Body.ToArray()) is { } hello
+            )
             {
                 byte[] body = new byte[WireLimits.HelloBytesMax];
-                var refusal = new HelloRefusal(RefusalCode.NotReady, 0, 0, "This node is being founded; it isn't up yet.");
-                await Dialer.WriteFrameAsync(connection.Output, FrameType.Refused, 0, body.AsMemory(0, HelloCodec.Write(refusal, body)));
+                var refusal = new HelloRefusal(
+                    RefusalCode.NotReady,
+                    0,
+                    0,
+                    "This node is being founded; it isn't up yet."
+                );
+                await Dialer.WriteFrameAsync(
+                    connection.Output,
+                    FrameType.Refused,
+                    0,
+                    body.AsMemory(0, HelloCodec.Write(refusal, body))
+                );
                 hear(hello);
                 while (await reader.MoveNextAsync())
                 {

@@ -60,13 +60,18 @@ public sealed class Credential
         ArgumentNullException.ThrowIfNull(secret);
         return secret.Length >= SecretLengthMin
             ? new Credential(LoginKind.Secret, SecretId(secret), secret) { ExpectsProof = expectsProof }
-            : throw new ArgumentException($"A cluster's secret has at least {SecretLengthMin} characters, drawn at random; this one has {secret.Length}.", nameof(secret));
+            : throw new ArgumentException(
+                $"A cluster's secret has at least {SecretLengthMin} characters, drawn at random; this one has {secret.Length}.",
+                nameof(secret)
+            );
     }
 
     /// <summary>Creates a credential from a token, in the form displayed when the token was created.</summary>
     /// <exception cref="ArgumentException">The string is not a Graft token.</exception>
     public static Credential OfToken(string token) =>
-        TryReadToken(token, out string id, out string secret) ? new Credential(LoginKind.Token, id, secret) : throw new ArgumentException("That is no token of Graft's.", nameof(token));
+        TryReadToken(token, out string id, out string secret)
+            ? new Credential(LoginKind.Token, id, secret)
+            : throw new ArgumentException("That is no token of Graft's.", nameof(token));
 
     /// <summary>Generates a random token.</summary>
     /// <returns>The token to display once, its id, and the verifier to store.</returns>
@@ -80,7 +85,10 @@ public sealed class Credential
     /// <summary>Tries to split a token into its id and secret.</summary>
     public static bool TryReadToken(string? token, out string id, out string secret)
     {
-        string[] parts = token?.StartsWith(TokenPrefix, StringComparison.Ordinal) == true ? token[TokenPrefix.Length..].Split('_') : [];
+        string[] parts =
+            token?.StartsWith(TokenPrefix, StringComparison.Ordinal) == true
+                ? token[TokenPrefix.Length..].Split('_')
+                : [];
         bool isToken = parts is [{ Length: 2 * TokenIdBytes }, { Length: 2 * TokenSecretBytes }];
         (id, secret) = isToken ? (parts[0], parts[1]) : ("", "");
         return isToken;
@@ -90,7 +98,8 @@ public sealed class Credential
     /// Returns a short id that distinguishes a secret from others that are valid at the same time. The id reveals
     /// nothing else about the secret.
     /// </summary>
-    public static string SecretId(string secret) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"graft secret id {secret}")).AsSpan(0, 4));
+    public static string SecretId(string secret) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"graft secret id {secret}")).AsSpan(0, 4));
 
     internal Login NewLogin() => new(Kind, Name, Entropy.Nonce());
 
@@ -104,7 +113,9 @@ public sealed class Credential
     {
         if (iterations > Verifier.IterationsMax || (Kind == LoginKind.User && iterations < PasswordIterationsMin))
         {
-            throw new IOException($"The other side asks for a password that is hashed {iterations} times, which isn't what Graft does; it isn't told anything.");
+            throw new IOException(
+                $"The other side asks for a password that is hashed {iterations} times, which isn't what Graft does; it isn't told anything."
+            );
         }
 
         lock (_gate)

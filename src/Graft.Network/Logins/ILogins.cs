@@ -29,7 +29,8 @@ public interface ILogins
     /// <exception cref="OverloadedException">
     /// Authentication is not available yet. The caller is asked to retry.
     /// </exception>
-    ValueTask<Verifier?> FindAsync(Login login, string remote, CancellationToken cancellation) => ValueTask.FromResult(Find(login, remote));
+    ValueTask<Verifier?> FindAsync(Login login, string remote, CancellationToken cancellation) =>
+        ValueTask.FromResult(Find(login, remote));
 
     /// <summary>Reports the outcome of an authentication attempt.</summary>
     void Tell(Login login, string remote, bool isProved);

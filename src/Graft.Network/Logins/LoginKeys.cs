@@ -19,7 +19,10 @@ internal readonly record struct LoginKeys(byte[] Client, byte[] Server)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(secret);
         byte[] salted = Rfc2898DeriveBytes.Pbkdf2(bytes, salt, iterations, HashAlgorithmName.SHA512, Size);
-        var keys = new LoginKeys(HMACSHA256.HashData(salted, "graft client"u8), HMACSHA256.HashData(salted, "graft server"u8));
+        var keys = new LoginKeys(
+            HMACSHA256.HashData(salted, "graft client"u8),
+            HMACSHA256.HashData(salted, "graft server"u8)
+        );
         CryptographicOperations.ZeroMemory(bytes);
         CryptographicOperations.ZeroMemory(salted);
         return keys;

@@ -43,8 +43,13 @@ internal sealed class RequestProof
     /// The node requested an iteration count low enough to expose the password.
     /// </exception>
     internal static string Create(
-        Credential credential, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> salt, int iterations, string method,
-        string target)
+        Credential credential,
+        ReadOnlySpan<byte> nonce,
+        ReadOnlySpan<byte> salt,
+        int iterations,
+        string method,
+        string target
+    )
     {
         ArgumentNullException.ThrowIfNull(credential);
         byte[] head = [(byte)credential.Kind, .. nonce, .. Entropy.Bytes(16)];
@@ -58,9 +63,12 @@ internal sealed class RequestProof
     internal static RequestProof? TryRead(string? text)
     {
         const int Most = HeadBytes + Login.NameBytesMax;
-        return text?.Length <= Base64Url.GetEncodedLength(Most) && Base64Url.IsValid(text, out int count)
+        return
+            text?.Length <= Base64Url.GetEncodedLength(Most)
+            && Base64Url.IsValid(text, out int count)
             && count is > HeadBytes and <= Most
-            ? new RequestProof(Base64Url.DecodeFromChars(text)) : null;
+            ? new RequestProof(Base64Url.DecodeFromChars(text))
+            : null;
     }
 
     /// <summary>Returns whether the proof shows that the request's sender knows the verifier's secret.</summary>

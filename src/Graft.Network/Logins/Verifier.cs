@@ -26,11 +26,24 @@ public sealed class Verifier
     /// <param name="clientHash">The hash of the client key, 32 bytes.</param>
     /// <param name="serverKey">The server key, 32 bytes.</param>
     /// <exception cref="ArgumentException">An argument is out of range.</exception>
-    public Verifier(ReadOnlyMemory<byte> salt, int iterations, ReadOnlyMemory<byte> clientHash, ReadOnlyMemory<byte> serverKey)
+    public Verifier(
+        ReadOnlyMemory<byte> salt,
+        int iterations,
+        ReadOnlyMemory<byte> clientHash,
+        ReadOnlyMemory<byte> serverKey
+    )
     {
-        if (salt.Length > SaltBytesMax || iterations is < 1 or > IterationsMax || clientHash.Length != LoginKeys.Size || serverKey.Length != LoginKeys.Size)
+        if (
+            salt.Length > SaltBytesMax
+            || iterations is < 1 or > IterationsMax
+            || clientHash.Length != LoginKeys.Size
+            || serverKey.Length != LoginKeys.Size
+        )
         {
-            throw new ArgumentException($"No verifier has {iterations} iterations, a salt of {salt.Length} bytes and keys of {clientHash.Length} and {serverKey.Length}.", nameof(salt));
+            throw new ArgumentException(
+                $"No verifier has {iterations} iterations, a salt of {salt.Length} bytes and keys of {clientHash.Length} and {serverKey.Length}.",
+                nameof(salt)
+            );
         }
 
         (Salt, Iterations, ClientHash, ServerKey) = (salt, iterations, clientHash, serverKey);
@@ -81,7 +94,8 @@ public sealed class Verifier
     /// Returns whether another verifier was derived from the same password with the same salt, which means that the
     /// password has not been set again.
     /// </summary>
-    public bool IsSameAs(Verifier? other) => other is not null && CryptographicOperations.FixedTimeEquals(ClientHash.Span, other.ClientHash.Span);
+    public bool IsSameAs(Verifier? other) =>
+        other is not null && CryptographicOperations.FixedTimeEquals(ClientHash.Span, other.ClientHash.Span);
 
     internal bool Accepts(ReadOnlySpan<byte> proof, ReadOnlySpan<byte> transcript)
     {
@@ -99,7 +113,8 @@ public sealed class Verifier
         return CryptographicOperations.FixedTimeEquals(SHA256.HashData(key), ClientHash.Span);
     }
 
-    internal byte[] ComputeServerProof(ReadOnlySpan<byte> transcript) => HMACSHA256.HashData(ServerKey.Span, transcript);
+    internal byte[] ComputeServerProof(ReadOnlySpan<byte> transcript) =>
+        HMACSHA256.HashData(ServerKey.Span, transcript);
 
     private static Verifier Of(string secret, byte[] salt, int iterations)
     {

@@ -11,7 +11,10 @@ internal sealed class MemoryListener(MemoryNetwork network, NodeAddress address)
 
     public async ValueTask<IConnection?> AcceptAsync(CancellationToken cancellation)
     {
-        using CancellationTokenRegistration registration = cancellation.UnsafeRegister(static signal => ((AsyncSignal)signal!).Set(), _signal);
+        using CancellationTokenRegistration registration = cancellation.UnsafeRegister(
+            static signal => ((AsyncSignal)signal!).Set(),
+            _signal
+        );
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();

@@ -88,7 +88,10 @@ public sealed class MemoryNetwork
         MemoryPair pair;
         lock (_gate)
         {
-            if (!_listeners.TryGetValue(address.ToString(), out MemoryListener? listener) && !IsCut_NeedsLock(from, address.Host))
+            if (
+                !_listeners.TryGetValue(address.ToString(), out MemoryListener? listener)
+                && !IsCut_NeedsLock(from, address.Host)
+            )
             {
                 throw new IOException($"Nobody listens on {address}.");
             }
@@ -121,7 +124,10 @@ public sealed class MemoryNetwork
         lock (_gate)
         {
             int port = address.Port == 0 ? ++_lastPort : address.Port;
-            var listener = new MemoryListener(this, new NodeAddress(address.Host.Length == 0 ? host : address.Host, port));
+            var listener = new MemoryListener(
+                this,
+                new NodeAddress(address.Host.Length == 0 ? host : address.Host, port)
+            );
             return _listeners.TryAdd(listener.Address.ToString(), listener)
                 ? listener
                 : throw new IOException($"{listener.Address} is in use.");
@@ -148,5 +154,6 @@ public sealed class MemoryNetwork
 
     private bool IsCut_NeedsLock(string a, string b) => _cuts.Contains(KeyOf(a, b));
 
-    private MemoryPair[] PairsBetween_NeedsLock(string a, string b) => [.. _pairs.Where(pair => KeyOf(pair.From, pair.Address.Host) == KeyOf(a, b))];
+    private MemoryPair[] PairsBetween_NeedsLock(string a, string b) =>
+        [.. _pairs.Where(pair => KeyOf(pair.From, pair.Address.Host) == KeyOf(a, b))];
 }

@@ -9,7 +9,8 @@ namespace Graft.Network;
 /// </summary>
 internal static class AddressRows
 {
-    internal static int GetSize(ImmutableArray<(NodeId Node, string Address)> rows) => 2 + rows.Sum(static row => 9 + Encoding.UTF8.GetByteCount(row.Address));
+    internal static int GetSize(ImmutableArray<(NodeId Node, string Address)> rows) =>
+        2 + rows.Sum(static row => 9 + Encoding.UTF8.GetByteCount(row.Address));
 
     internal static void Write(ref WireWriter writer, ImmutableArray<(NodeId Node, string Address)> rows)
     {

@@ -22,7 +22,8 @@ internal sealed class CatchUpMeter(TimeProvider time)
 
         double seconds = time.GetElapsedTime(_startedAt).TotalSeconds;
         double rate = seconds > 0 ? (done - _startDone) / seconds : 0;
-        bool isArrived = member.Member.Role != MemberRole.Joining && member.Phase == CatchUpPhase.CaughtUp && !view.IsChanging;
+        bool isArrived =
+            member.Member.Role != MemberRole.Joining && member.Phase == CatchUpPhase.CaughtUp && !view.IsChanging;
         return new CatchUpProgress
         {
             Member = member.Member,
@@ -32,7 +33,10 @@ internal sealed class CatchUpMeter(TimeProvider time)
             BytesDone = member.SnapshotBytes,
             BytesLeft = isSnapshot ? (long)left : 0,
             Rate = rate,
-            Eta = left == 0 ? TimeSpan.Zero : rate > 0 && left / rate < TimeSpan.MaxValue.TotalSeconds / 2 ? TimeSpan.FromSeconds(left / rate) : null,
+            Eta =
+                left == 0 ? TimeSpan.Zero
+                : rate > 0 && left / rate < TimeSpan.MaxValue.TotalSeconds / 2 ? TimeSpan.FromSeconds(left / rate)
+                : null,
             IsEnd = isArrived || member.Phase is CatchUpPhase.TooSlow or CatchUpPhase.Unfit or CatchUpPhase.Suspect,
         };
     }

@@ -59,12 +59,18 @@ public readonly record struct FailureReply(RejectReason Reason, NodeId? Leader, 
         var reason = (RejectReason)reader.ReadByte();
         byte flags = reader.ReadByte();
         NodeId? leader = (flags & HasLeader) != 0 ? new NodeId(reader.ReadUInt64()) : null;
-        (MembershipRefusal, LogIndex)? members = (flags & HasRefusal) != 0
-            ? ((MembershipRefusal)reader.ReadByte(), new LogIndex(reader.ReadVarint()))
-            : null;
+        (MembershipRefusal, LogIndex)? members =
+            (flags & HasRefusal) != 0
+                ? ((MembershipRefusal)reader.ReadByte(), new LogIndex(reader.ReadVarint()))
+                : null;
         EntryId entry = EntryId.Of(reader.ReadVarint(), reader.ReadVarint());
         var write = new WriteId(entry, reader.ReadVarint(), reader.ReadVarint());
-        reply = new FailureReply(reason, leader, write, reader.HasFailed ? "" : Encoding.UTF8.GetString(body[reader.Position..]))
+        reply = new FailureReply(
+            reason,
+            leader,
+            write,
+            reader.HasFailed ? "" : Encoding.UTF8.GetString(body[reader.Position..])
+        )
         {
             Members = members,
         };

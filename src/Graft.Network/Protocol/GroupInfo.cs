@@ -22,7 +22,13 @@ namespace Graft.Network;
 /// The announced node addresses, prefixed with <c>name@</c> for named nodes. See <see cref="NodeAddress.Divide"/>.
 /// </param>
 public sealed record GroupInfo(
-    Term Term, NodeId? Leader, LogIndex Applied, LogIndex MembershipIndex, Membership Membership, ImmutableArray<(NodeId Node, string Address)> Addresses)
+    Term Term,
+    NodeId? Leader,
+    LogIndex Applied,
+    LogIndex MembershipIndex,
+    Membership Membership,
+    ImmutableArray<(NodeId Node, string Address)> Addresses
+)
 {
     private const byte HasLeader = 1;
     private const byte Changing = 2;
@@ -45,9 +51,13 @@ public sealed record GroupInfo(
     {
         byte[] membership = new byte[MembershipCodec.GetSize(Membership)];
         MembershipCodec.Write(Membership, membership);
-        byte[] body = new byte[9 + (4 * WireWriter.VarintBytesMax) + 2 + membership.Length + AddressRows.GetSize(Addresses)];
+        byte[] body = new byte[
+            9 + (4 * WireWriter.VarintBytesMax) + 2 + membership.Length + AddressRows.GetSize(Addresses)
+        ];
         var writer = new WireWriter(body);
-        writer.Write((byte)((Leader is null ? 0 : HasLeader) | (IsChanging ? Changing : 0) | (IsDeleted ? Deleted : 0)));
+        writer.Write(
+            (byte)((Leader is null ? 0 : HasLeader) | (IsChanging ? Changing : 0) | (IsDeleted ? Deleted : 0))
+        );
         writer.WriteVarint(Term.Value);
         if (Leader is { } leader)
         {
@@ -74,18 +84,24 @@ public sealed record GroupInfo(
         var applied = new LogIndex(reader.ReadVarint());
         var index = new LogIndex(reader.ReadVarint());
         ReadOnlySpan<byte> encoded = reader.ReadBytes(reader.ReadUInt16());
-        if (reader.HasFailed || flags > (HasLeader | Changing | Deleted) || !MembershipCodec.TryRead(encoded, out Membership membership, out _))
+        if (
+            reader.HasFailed
+            || flags > (HasLeader | Changing | Deleted)
+            || !MembershipCodec.TryRead(encoded, out Membership membership, out _)
+        )
         {
             return null;
         }
 
         ImmutableArray<(NodeId, string)> addresses = AddressRows.Read(ref reader);
         ulong clock = reader.ReadVarint();
-        return reader.HasFailed || reader.Remaining > 0 || clock > long.MaxValue ? null : new GroupInfo(term, leader, applied, index, membership, addresses)
-        {
-            IsChanging = (flags & Changing) != 0,
-            IsDeleted = (flags & Deleted) != 0,
-            SessionClock = (long)clock,
-        };
+        return reader.HasFailed || reader.Remaining > 0 || clock > long.MaxValue
+            ? null
+            : new GroupInfo(term, leader, applied, index, membership, addresses)
+            {
+                IsChanging = (flags & Changing) != 0,
+                IsDeleted = (flags & Deleted) != 0,
+                SessionClock = (long)clock,
+            };
     }
 }

@@ -71,7 +71,15 @@ public sealed record MembersPlan
         byte[] view = Now.Encode();
         byte[] why = Text(Why);
         byte[][] texts = [.. Warnings.Select(static warning => Text(warning.Text))];
-        byte[] body = new byte[view.Length + 2 + MembershipCodec.GetSize(After) + 9 + 4 + why.Length + texts.Sum(static text => 3 + text.Length)];
+        byte[] body = new byte[
+            view.Length
+                + 2
+                + MembershipCodec.GetSize(After)
+                + 9
+                + 4
+                + why.Length
+                + texts.Sum(static text => 3 + text.Length)
+        ];
         var writer = new WireWriter(body);
         writer.Write(view);
         writer.Write((ushort)MembershipCodec.GetSize(After));
@@ -104,8 +112,10 @@ public sealed record MembersPlan
     {
         ArgumentNullException.ThrowIfNull(asked);
         var reader = new WireReader(body);
-        if (MembersView.Read(ref reader) is not { } view
-            || !MembershipCodec.TryRead(reader.ReadBytes(reader.ReadUInt16()), out Membership after, out _))
+        if (
+            MembersView.Read(ref reader) is not { } view
+            || !MembershipCodec.TryRead(reader.ReadBytes(reader.ReadUInt16()), out Membership after, out _)
+        )
         {
             return null;
         }
@@ -122,16 +132,18 @@ public sealed record MembersPlan
             warnings.Add(new PlanWarning(kind, Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadUInt16()))));
         }
 
-        return reader.HasFailed || reader.Remaining > 0 || flags > HasSuccessor ? null : new MembersPlan
-        {
-            Request = asked with { Expected = view.Index },
-            Now = view,
-            After = after,
-            Successor = successor,
-            Refusal = refusal,
-            Why = why,
-            Warnings = warnings.ToImmutable(),
-        };
+        return reader.HasFailed || reader.Remaining > 0 || flags > HasSuccessor
+            ? null
+            : new MembersPlan
+            {
+                Request = asked with { Expected = view.Index },
+                Now = view,
+                After = after,
+                Successor = successor,
+                Refusal = refusal,
+                Why = why,
+                Warnings = warnings.ToImmutable(),
+            };
     }
 
     private static byte[] Text(string text)

@@ -31,8 +31,12 @@ public sealed record MembersRequest(MembershipChange Change, LogIndex? Expected 
 
     private static readonly MembershipVerb[] Verbs =
     [
-        MembershipVerb.Add, MembershipVerb.AddLearner, MembershipVerb.AddWitness,
-        MembershipVerb.Promote, MembershipVerb.Demote, MembershipVerb.Remove,
+        MembershipVerb.Add,
+        MembershipVerb.AddLearner,
+        MembershipVerb.AddWitness,
+        MembershipVerb.Promote,
+        MembershipVerb.Demote,
+        MembershipVerb.Remove,
     ];
 
     /// <summary>
@@ -58,9 +62,13 @@ public sealed record MembersRequest(MembershipChange Change, LogIndex? Expected 
     /// </exception>
     public byte[] Encode()
     {
-        byte[] body = new byte[5 + WireWriter.VarintBytesMax + (Change.Edits.Length * 9) + (Addresses.Length * (9 + NodeAddress.BytesMax))];
+        byte[] body = new byte[
+            5 + WireWriter.VarintBytesMax + (Change.Edits.Length * 9) + (Addresses.Length * (9 + NodeAddress.BytesMax))
+        ];
         var writer = new WireWriter(body);
-        writer.Write((byte)((Expected is null ? 0 : HasExpected) | (StopRemoved ? StopsRemoved : 0) | (Force ? IsForced : 0)));
+        writer.Write(
+            (byte)((Expected is null ? 0 : HasExpected) | (StopRemoved ? StopsRemoved : 0) | (Force ? IsForced : 0))
+        );
         if (Expected is { } expected)
         {
             writer.WriteVarint(expected.Value);
@@ -133,21 +141,24 @@ public sealed record MembersRequest(MembershipChange Change, LogIndex? Expected 
             addresses.Add((node, address));
         }
 
-        return reader.HasFailed || reader.Remaining > 0 || flags > AllFlags ? null : new MembersRequest(change, expected)
-        {
-            Addresses = addresses.ToImmutable(),
-            StopRemoved = (flags & StopsRemoved) != 0,
-            Force = (flags & IsForced) != 0,
-        };
+        return reader.HasFailed || reader.Remaining > 0 || flags > AllFlags
+            ? null
+            : new MembersRequest(change, expected)
+            {
+                Addresses = addresses.ToImmutable(),
+                StopRemoved = (flags & StopsRemoved) != 0,
+                Force = (flags & IsForced) != 0,
+            };
     }
 
-    private static MembershipChange With(MembershipChange change, MembershipVerb verb, NodeId node) => verb switch
-    {
-        MembershipVerb.Add => change.Add(node),
-        MembershipVerb.AddLearner => change.AddLearner(node),
-        MembershipVerb.AddWitness => change.AddWitness(node),
-        MembershipVerb.Promote => change.Promote(node),
-        MembershipVerb.Demote => change.Demote(node),
-        _ => change.Remove(node),
-    };
+    private static MembershipChange With(MembershipChange change, MembershipVerb verb, NodeId node) =>
+        verb switch
+        {
+            MembershipVerb.Add => change.Add(node),
+            MembershipVerb.AddLearner => change.AddLearner(node),
+            MembershipVerb.AddWitness => change.AddWitness(node),
+            MembershipVerb.Promote => change.Promote(node),
+            MembershipVerb.Demote => change.Demote(node),
+            _ => change.Remove(node),
+        };
 }

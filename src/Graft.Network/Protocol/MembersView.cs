@@ -21,7 +21,14 @@ namespace Graft.Network;
 /// <param name="IsChanging">Whether the configuration is joint or not yet committed.</param>
 /// <param name="Members">The members, in the order of the configuration.</param>
 public sealed record MembersView(
-    NodeId Leader, Term Term, LogIndex Index, LogIndex Last, Membership Membership, bool IsChanging, ImmutableArray<MemberView> Members)
+    NodeId Leader,
+    Term Term,
+    LogIndex Index,
+    LogIndex Last,
+    Membership Membership,
+    bool IsChanging,
+    ImmutableArray<MemberView> Members
+)
 {
     private const byte Changing = 1;
     private const byte Reachable = 1;
@@ -34,7 +41,9 @@ public sealed record MembersView(
     /// <summary>Serializes the view to its wire format.</summary>
     public byte[] Encode()
     {
-        byte[] body = new byte[12 + (3 * WireWriter.VarintBytesMax) + MembershipCodec.GetSize(Membership) + (Members.Length * RowBytesMax)];
+        byte[] body = new byte[
+            12 + (3 * WireWriter.VarintBytesMax) + MembershipCodec.GetSize(Membership) + (Members.Length * RowBytesMax)
+        ];
         var writer = new WireWriter(body);
         writer.Write(IsChanging ? Changing : (byte)0);
         writer.Write(Leader.Value);
@@ -52,7 +61,9 @@ public sealed record MembersView(
             writer.WriteVarint((ulong)member.SilentFor.TotalMilliseconds);
             writer.WriteVarint((ulong)member.SnapshotBytes);
             writer.WriteVarint((ulong)member.SnapshotTotal);
-            byte[] address = Encoding.UTF8.GetBytes(member.Name.Length > 0 ? $"{member.Name}@{member.Address}" : member.Address);
+            byte[] address = Encoding.UTF8.GetBytes(
+                member.Name.Length > 0 ? $"{member.Name}@{member.Address}" : member.Address
+            );
             writer.Write((byte)address.Length);
             writer.Write(address);
         }
@@ -105,21 +116,30 @@ public sealed record MembersView(
         ulong silent = reader.ReadVarint();
         ulong bytes = reader.ReadVarint();
         ulong total = reader.ReadVarint();
-        (string name, string address) = NodeAddress.Divide(Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadByte())));
-        bool isSound = !reader.HasFailed && phase <= (byte)CatchUpPhase.Suspect && flags <= Reachable
-            && silent <= SilentMillisecondsMax && bytes <= long.MaxValue && total <= long.MaxValue;
-        return !isSound ? null : new MemberView
-        {
-            Member = member,
-            Address = address,
-            Name = name,
-            Phase = (CatchUpPhase)phase,
-            Match = match,
-            Lag = lag,
-            SilentFor = TimeSpan.FromMilliseconds((long)silent),
-            IsReachable = flags == Reachable,
-            SnapshotBytes = (long)bytes,
-            SnapshotTotal = (long)total,
-        };
+        (string name, string address) = NodeAddress.Divide(
+            Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadByte()))
+        );
+        bool isSound =
+            !reader.HasFailed
+            && phase <= (byte)CatchUpPhase.Suspect
+            && flags <= Reachable
+            && silent <= SilentMillisecondsMax
+            && bytes <= long.MaxValue
+            && total <= long.MaxValue;
+        return !isSound
+            ? null
+            : new MemberView
+            {
+                Member = member,
+                Address = address,
+                Name = name,
+                Phase = (CatchUpPhase)phase,
+                Match = match,
+                Lag = lag,
+                SilentFor = TimeSpan.FromMilliseconds((long)silent),
+                IsReachable = flags == Reachable,
+                SnapshotBytes = (long)bytes,
+                SnapshotTotal = (long)total,
+            };
     }
 }

@@ -183,19 +183,54 @@ public sealed record NodeVitals
     {
         string[] all =
         [
-            Name, Version, Trouble, Library, TimeZone, AddressConflict, OtherCluster, ConflictTables, Archive,
-            ArchiveTrouble, Program, ProgramNotes, ProgramDatabases,
+            Name,
+            Version,
+            Trouble,
+            Library,
+            TimeZone,
+            AddressConflict,
+            OtherCluster,
+            ConflictTables,
+            Archive,
+            ArchiveTrouble,
+            Program,
+            ProgramNotes,
+            ProgramDatabases,
         ];
         byte[][] texts = [.. all.Select(static text => Encoding.UTF8.GetBytes(text))];
         long?[] numbers =
         [
-            Clock?.UtcTicks, DiskFree, DiskSize, DatabaseBytes, LogBytes, Window?.Ticks, Commits, CommitMedian?.Ticks, CommitSlow?.Ticks, FlushSlow?.Ticks, BackupAt?.UtcTicks, IsHalted ? 1 : null,
-            MissingCopies, FullCopies, CertificateExpires?.UtcTicks,
-            OpenTransactions, OldestTransaction?.Ticks, TransactionBytes, TransactionsCommitted, TransactionConflicts,
-            ArchiveTroubleSince?.UtcTicks, ArchiveBehind?.Ticks, Number(HasProgramFile),
-            Number(IsProgramUp), Number(DropTableCascade), ProgramLastRun, ProgramUnreplicatedFiles,
+            Clock?.UtcTicks,
+            DiskFree,
+            DiskSize,
+            DatabaseBytes,
+            LogBytes,
+            Window?.Ticks,
+            Commits,
+            CommitMedian?.Ticks,
+            CommitSlow?.Ticks,
+            FlushSlow?.Ticks,
+            BackupAt?.UtcTicks,
+            IsHalted ? 1 : null,
+            MissingCopies,
+            FullCopies,
+            CertificateExpires?.UtcTicks,
+            OpenTransactions,
+            OldestTransaction?.Ticks,
+            TransactionBytes,
+            TransactionsCommitted,
+            TransactionConflicts,
+            ArchiveTroubleSince?.UtcTicks,
+            ArchiveBehind?.Ticks,
+            Number(HasProgramFile),
+            Number(IsProgramUp),
+            Number(DropTableCascade),
+            ProgramLastRun,
+            ProgramUnreplicatedFiles,
         ];
-        byte[] body = new byte[(numbers.Length * NumberBytesMax) + texts.Sum(static text => 3 + Math.Min(text.Length, TextBytesMax))];
+        byte[] body = new byte[
+            (numbers.Length * NumberBytesMax) + texts.Sum(static text => 3 + Math.Min(text.Length, TextBytesMax))
+        ];
         var writer = new WireWriter(body);
         for (int i = 0; i < numbers.Length; i++)
         {
@@ -244,57 +279,66 @@ public sealed record NodeVitals
         return reader.HasFailed ? null : read;
     }
 
-    private static NodeVitals With(NodeVitals read, byte field, string text) => field switch
-    {
-        FirstText => read with { Name = text },
-        FirstText + 1 => read with { Version = text },
-        FirstText + 2 => read with { Trouble = text },
-        FirstText + 3 => read with { Library = text },
-        FirstText + 4 => read with { TimeZone = text },
-        FirstText + 5 => read with { AddressConflict = text },
-        FirstText + 6 => read with { OtherCluster = text },
-        FirstText + 7 => read with { ConflictTables = text },
-        FirstText + 8 => read with { Archive = text },
-        FirstText + 9 => read with { ArchiveTrouble = text },
-        FirstText + 10 => read with { Program = text },
-        FirstText + 11 => read with { ProgramNotes = text },
-        FirstText + 12 => read with { ProgramDatabases = text },
-        _ => read,
-    };
+    private static NodeVitals With(NodeVitals read, byte field, string text) =>
+        field switch
+        {
+            FirstText => read with { Name = text },
+            FirstText + 1 => read with { Version = text },
+            FirstText + 2 => read with { Trouble = text },
+            FirstText + 3 => read with { Library = text },
+            FirstText + 4 => read with { TimeZone = text },
+            FirstText + 5 => read with { AddressConflict = text },
+            FirstText + 6 => read with { OtherCluster = text },
+            FirstText + 7 => read with { ConflictTables = text },
+            FirstText + 8 => read with { Archive = text },
+            FirstText + 9 => read with { ArchiveTrouble = text },
+            FirstText + 10 => read with { Program = text },
+            FirstText + 11 => read with { ProgramNotes = text },
+            FirstText + 12 => read with { ProgramDatabases = text },
+            _ => read,
+        };
 
-    private static NodeVitals With(NodeVitals read, byte field, long number) => field switch
-    {
-        0 => read with { Clock = At(number) },
-        1 => read with { DiskFree = number },
-        2 => read with { DiskSize = number },
-        3 => read with { DatabaseBytes = number },
-        4 => read with { LogBytes = number },
-        5 => read with { Window = new TimeSpan(number) },
-        6 => read with { Commits = number },
-        7 => read with { CommitMedian = new TimeSpan(number) },
-        8 => read with { CommitSlow = new TimeSpan(number) },
-        9 => read with { FlushSlow = new TimeSpan(number) },
-        10 => read with { BackupAt = At(number) },
-        11 => read with { IsHalted = number != 0 },
-        12 => read with { MissingCopies = number },
-        13 => read with { FullCopies = number },
-        14 => read with { CertificateExpires = At(number) },
-        15 => read with { OpenTransactions = number },
-        16 => read with { OldestTransaction = new TimeSpan(number) },
-        17 => read with { TransactionBytes = number },
-        18 => read with { TransactionsCommitted = number },
-        19 => read with { TransactionConflicts = number },
-        20 => read with { ArchiveTroubleSince = At(number) },
-        21 => read with { ArchiveBehind = new TimeSpan(number) },
-        22 => read with { HasProgramFile = number != 0 },
-        23 => read with { IsProgramUp = number != 0 },
-        24 => read with { DropTableCascade = number != 0 },
-        25 => read with { ProgramLastRun = number },
-        26 => read with { ProgramUnreplicatedFiles = number },
-        _ => read,
-    };
+    private static NodeVitals With(NodeVitals read, byte field, long number) =>
+        field switch
+        {
+            0 => read with { Clock = At(number) },
+            1 => read with { DiskFree = number },
+            2 => read with { DiskSize = number },
+            3 => read with { DatabaseBytes = number },
+            4 => read with { LogBytes = number },
+            5 => read with { Window = new TimeSpan(number) },
+            6 => read with { Commits = number },
+            7 => read with { CommitMedian = new TimeSpan(number) },
+            8 => read with { CommitSlow = new TimeSpan(number) },
+            9 => read with { FlushSlow = new TimeSpan(number) },
+            10 => read with { BackupAt = At(number) },
+            11 => read with { IsHalted = number != 0 },
+            12 => read with { MissingCopies = number },
+            13 => read with { FullCopies = number },
+            14 => read with { CertificateExpires = At(number) },
+            15 => read with { OpenTransactions = number },
+            16 => read with { OldestTransaction = new TimeSpan(number) },
+            17 => read with { TransactionBytes = number },
+            18 => read with { TransactionsCommitted = number },
+            19 => read with { TransactionConflicts = number },
+            20 => read with { ArchiveTroubleSince = At(number) },
+            21 => read with { ArchiveBehind = new TimeSpan(number) },
+            22 => read with { HasProgramFile = number != 0 },
+            23 => read with { IsProgramUp = number != 0 },
+            24 => read with { DropTableCascade = number != 0 },
+            25 => read with { ProgramLastRun = number },
+            26 => read with { ProgramUnreplicatedFiles = number },
+            _ => read,
+        };
 
-    private static long? Number(bool? yes) => yes switch { null => null, true => 1, false => 0 };
+    private static long? Number(bool? yes) =>
+        yes switch
+        {
+            null => null,
+            true => 1,
+            false => 0,
+        };
 
-    private static DateTimeOffset At(long ticks) => ticks > Latest.Ticks ? Latest : new DateTimeOffset(ticks, TimeSpan.Zero);
+    private static DateTimeOffset At(long ticks) =>
+        ticks > Latest.Ticks ? Latest : new DateTimeOffset(ticks, TimeSpan.Zero);
 }

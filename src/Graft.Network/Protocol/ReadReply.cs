@@ -21,7 +21,11 @@ public static class ReadReply
         var reader = new WireReader(body.Span);
         byte level = reader.ReadByte();
         var applied = new LogIndex(reader.ReadVarint());
-        result = new QueryResult(applied, (ReadConsistencyKind)level, reader.HasFailed ? default : body[reader.Position..]);
+        result = new QueryResult(
+            applied,
+            (ReadConsistencyKind)level,
+            reader.HasFailed ? default : body[reader.Position..]
+        );
         return !reader.HasFailed && level <= (byte)ReadConsistencyKind.Local;
     }
 }

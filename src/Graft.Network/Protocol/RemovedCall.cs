@@ -13,7 +13,11 @@ namespace Graft.Network;
 /// The addresses of the remaining members. Anyone who missed the change may know only the removed node and ask it for
 /// them.
 /// </param>
-public readonly record struct RemovedCall(LogIndex Index, bool ShallStop, ImmutableArray<(NodeId Node, string Address)> Successors)
+public readonly record struct RemovedCall(
+    LogIndex Index,
+    bool ShallStop,
+    ImmutableArray<(NodeId Node, string Address)> Successors
+)
 {
     /// <summary>Serializes the request to its wire format.</summary>
     public byte[] Encode()

@@ -30,7 +30,8 @@ public sealed class Roster
     /// (zero for the default) and a cancellation token.
     /// </param>
     /// <param name="time">The clock.</param>
-    public Roster(Func<ushort, byte[], TimeSpan, CancellationToken, ValueTask<WriteResult>> ask, TimeProvider time) => (_callLeader, _time) = (ask, time);
+    public Roster(Func<ushort, byte[], TimeSpan, CancellationToken, ValueTask<WriteResult>> ask, TimeProvider time) =>
+        (_callLeader, _time) = (ask, time);
 
     /// <summary>
     /// Gets the leader's view of the members: each one's role, address, replication lag and time since last contact.
@@ -71,7 +72,11 @@ public sealed class Roster
     /// The leader's response is in a format that this version cannot read. Nothing was changed.
     /// </exception>
     /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
-    public async Task<MembersPlan> PlanAsync(MembersRequest request, TimeSpan timeout = default, CancellationToken cancellation = default)
+    public async Task<MembersPlan> PlanAsync(
+        MembersRequest request,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(request);
         WriteResult planned;
@@ -106,7 +111,11 @@ public sealed class Roster
     /// <exception cref="RejectedException">No leader accepted the change in time. It was not started.</exception>
     /// <exception cref="UnknownOutcomeException">The change may have started and may still complete.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled. The outcome is unknown.</exception>
-    public async Task<MembersChanged> ChangeAsync(MembersRequest request, TimeSpan timeout = default, CancellationToken cancellation = default)
+    public async Task<MembersChanged> ChangeAsync(
+        MembersRequest request,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(request);
         WriteResult changed = await _callLeader(CallMethod.ChangeMembers, request.Encode(), timeout, cancellation);
@@ -134,8 +143,17 @@ public sealed class Roster
     /// The update may or may not be in the log. It is safe to retry.
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
-    public async Task MoveAsync(NodeId node, NodeAddress address, TimeSpan timeout = default, CancellationToken cancellation = default) =>
-        await ChangeAsync(new MembersRequest(MembershipChange.None) { Addresses = [(node, address)] }, timeout, cancellation);
+    public async Task MoveAsync(
+        NodeId node,
+        NodeAddress address,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    ) =>
+        await ChangeAsync(
+            new MembersRequest(MembershipChange.None) { Addresses = [(node, address)] },
+            timeout,
+            cancellation
+        );
 
     /// <summary>Reports a member's catch-up progress until it has caught up or cannot do so.</summary>
     /// <param name="node">The member.</param>
@@ -149,7 +167,10 @@ public sealed class Roster
     /// No leader responded in time four times in a row, or the rejection is permanent.
     /// </exception>
     /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
-    public async IAsyncEnumerable<CatchUpProgress> FollowAsync(NodeId node, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public async IAsyncEnumerable<CatchUpProgress> FollowAsync(
+        NodeId node,
+        [EnumeratorCancellation] CancellationToken cancellation = default
+    )
     {
         var meter = new CatchUpMeter(_time);
         while (true)
@@ -157,7 +178,11 @@ public sealed class Roster
             MembersView view = await ListWithRetryAsync(cancellation);
             MemberView member = view.Find(node)
                 ?? throw new MembershipRefusedException(
-                    MembershipRefusal.NotMember, $"{node} is no member; the members are {view.Membership}.", view.Index, view.Leader);
+                    MembershipRefusal.NotMember,
+                    $"{node} is no member; the members are {view.Membership}.",
+                    view.Index,
+                    view.Leader
+                );
             CatchUpProgress progress = meter.Measure(view, member);
             yield return progress;
             if (progress.IsEnd)
@@ -199,18 +224,26 @@ public sealed class Roster
         NodeAddress? address = null,
         bool stopRemoved = false,
         IProgress<CatchUpProgress>? progress = null,
-        CancellationToken cancellation = default)
+        CancellationToken cancellation = default
+    )
     {
         MembersView view = await ListAsync(default, cancellation);
         if (view.Find(outgoing) is null)
         {
             throw new MembershipRefusedException(
-                MembershipRefusal.NotMember, $"{outgoing} is to be replaced and is no member; the members are {view.Membership}.", view.Index, view.Leader);
+                MembershipRefusal.NotMember,
+                $"{outgoing} is to be replaced and is no member; the members are {view.Membership}.",
+                view.Index,
+                view.Leader
+            );
         }
 
         if (view.Find(incoming) is null)
         {
-            var add = new MembersRequest(MembershipChange.None.AddLearner(incoming), view.Index) { Addresses = address is { } known ? [(incoming, known)] : [] };
+            var add = new MembersRequest(MembershipChange.None.AddLearner(incoming), view.Index)
+            {
+                Addresses = address is { } known ? [(incoming, known)] : [],
+            };
             await ChangeAsync(add, default, cancellation);
         }
 
@@ -224,11 +257,22 @@ public sealed class Roster
         view = await ListAsync(default, cancellation);
         if (last is not { Phase: CatchUpPhase.CaughtUp })
         {
-            throw new MembershipRefusedException(MembershipRefusal.NotCaughtUp, $"{outgoing} wasn't replaced: {last}", view.Index, view.Leader);
+            throw new MembershipRefusedException(
+                MembershipRefusal.NotCaughtUp,
+                $"{outgoing} wasn't replaced: {last}",
+                view.Index,
+                view.Leader
+            );
         }
 
-        MembershipChange change = view.Find(incoming) is { Member.Role: MemberRole.Learner } ? MembershipChange.None.Promote(incoming) : MembershipChange.None;
-        return await ChangeAsync(new MembersRequest(change.Remove(outgoing), view.Index) { StopRemoved = stopRemoved }, default, cancellation);
+        MembershipChange change = view.Find(incoming) is { Member.Role: MemberRole.Learner }
+            ? MembershipChange.None.Promote(incoming)
+            : MembershipChange.None;
+        return await ChangeAsync(
+            new MembersRequest(change.Remove(outgoing), view.Index) { StopRemoved = stopRemoved },
+            default,
+            cancellation
+        );
     }
 
     // Retries transient failures, because the leader may be lost meanwhile. The next leader tracks the member's
@@ -248,5 +292,6 @@ public sealed class Roster
         }
     }
 
-    private static UnknownOutcomeException Unreadable(string what) => new($"The leader answered with something else than {what} that this version knows.", default);
+    private static UnknownOutcomeException Unreadable(string what) =>
+        new($"The leader answered with something else than {what} that this version knows.", default);
 }

@@ -27,6 +27,8 @@ public static class TransferReply
         var target = new NodeId(reader.ReadUInt64());
         var outcome = (TransferOutcome)reader.ReadByte();
         result = new TransferResult(target, outcome);
-        return !reader.HasFailed && reader.Remaining == 0 && outcome is > TransferOutcome.None and <= TransferOutcome.Stopped;
+        return !reader.HasFailed
+            && reader.Remaining == 0
+            && outcome is > TransferOutcome.None and <= TransferOutcome.Stopped;
     }
 }

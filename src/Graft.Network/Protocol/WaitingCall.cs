@@ -30,7 +30,9 @@ public readonly record struct WaitingCall(bool ShallFound, ImmutableArray<NodeAd
     {
         if (Others.Length > byte.MaxValue)
         {
-            throw new InvalidOperationException($"{Others.Length} addresses are more than the {byte.MaxValue} that a call may name.");
+            throw new InvalidOperationException(
+                $"{Others.Length} addresses are more than the {byte.MaxValue} that a call may name."
+            );
         }
 
         byte[][] texts = [.. Others.Select(static each => Encoding.UTF8.GetBytes(each.ToString()))];
@@ -56,7 +58,13 @@ public readonly record struct WaitingCall(bool ShallFound, ImmutableArray<NodeAd
         ImmutableArray<NodeAddress>.Builder others = ImmutableArray.CreateBuilder<NodeAddress>();
         for (int i = 0; i < count && !reader.HasFailed; i++)
         {
-            if (NodeAddress.TryParse(Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadByte())), out NodeAddress address, out _))
+            if (
+                NodeAddress.TryParse(
+                    Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadByte())),
+                    out NodeAddress address,
+                    out _
+                )
+            )
             {
                 others.Add(address);
             }

@@ -40,7 +40,12 @@ public readonly record struct WaitingReply(bool IsFounding, ulong Life, string A
         byte flags = reader.ReadByte();
         ulong life = reader.ReadUInt64();
         string address = Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadByte()));
-        reply = new WaitingReply(flags == 1, life, address, Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadUInt16())));
+        reply = new WaitingReply(
+            flags == 1,
+            life,
+            address,
+            Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadUInt16()))
+        );
         return !reader.HasFailed && reader.Remaining == 0 && flags <= 1;
     }
 }

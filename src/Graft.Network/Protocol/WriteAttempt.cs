@@ -45,9 +45,17 @@ public readonly record struct WriteAttempt
     /// Returns whether a rejection is transient: the node is not the leader or cannot accept the write right now, so a
     /// retry may succeed.
     /// </summary>
-    public static bool IsPassing(RejectReason reason) => reason is RejectReason.NotLeader or RejectReason.NoLeader or RejectReason.NoQuorum
-        or RejectReason.TimedOut
-        or RejectReason.Stopping or RejectReason.Superseded or RejectReason.ApplyHalted or RejectReason.Overloaded or RejectReason.Removed;
+    public static bool IsPassing(RejectReason reason) =>
+        reason
+            is RejectReason.NotLeader
+                or RejectReason.NoLeader
+                or RejectReason.NoQuorum
+                or RejectReason.TimedOut
+                or RejectReason.Stopping
+                or RejectReason.Superseded
+                or RejectReason.ApplyHalted
+                or RejectReason.Overloaded
+                or RejectReason.Removed;
 
     /// <summary>Creates an attempt whose request was never sent.</summary>
     public static WriteAttempt NotSent(string why) => new() { Text = why };
@@ -100,11 +108,21 @@ public readonly record struct WriteAttempt
             case ReplyStatus.Done when WriteReply.TryRead(reply.Body, out WriteResult result):
                 return Done(result);
             case CallStatus.Overloaded:
-                return new WriteAttempt { Text = $"{from} is overloaded.", Reason = RejectReason.Overloaded, RetryAfter = reply.RetryAfter };
-            case ReplyStatus.Rejected or ReplyStatus.Unknown when FailureReply.TryRead(reply.Body.Span, out FailureReply failure):
+                return new WriteAttempt
+                {
+                    Text = $"{from} is overloaded.",
+                    Reason = RejectReason.Overloaded,
+                    RetryAfter = reply.RetryAfter,
+                };
+            case ReplyStatus.Rejected
+            or ReplyStatus.Unknown when FailureReply.TryRead(reply.Body.Span, out FailureReply failure):
                 return Read(from, reply, failure);
             default:
-                return new WriteAttempt { Text = $"{from} failed to answer (status {reply.Status:x}).", MayBeDone = true };
+                return new WriteAttempt
+                {
+                    Text = $"{from} failed to answer (status {reply.Status:x}).",
+                    MayBeDone = true,
+                };
         }
     }
 

@@ -44,6 +44,8 @@ public readonly record struct WriteCall(WriteForm Form, WriteOptions Options, Re
             AnsweredBelow = reader.ReadVarint(),
         };
         call = new WriteCall((WriteForm)form, options, reader.HasFailed ? default : body[reader.Position..]);
-        return !reader.HasFailed && form is >= (byte)WriteForm.Command and <= (byte)WriteForm.SkipEntry && flags <= LocalOnly;
+        return !reader.HasFailed
+            && form is >= (byte)WriteForm.Command and <= (byte)WriteForm.SkipEntry
+            && flags <= LocalOnly;
     }
 }

@@ -61,16 +61,22 @@ public sealed class WriteFate(string nothing, bool mayBeDone = false)
         string text = $"No leader of {group} took the command in time. {Last.Text}";
         return Last.Reason == RejectReason.Overloaded
             ? new OverloadedException(text, Last.RetryAfter)
-            : new RejectedException(Last.Reason == RejectReason.None ? RejectReason.NoLeader : Last.Reason, text, Last.Leader);
+            : new RejectedException(
+                Last.Reason == RejectReason.None ? RejectReason.NoLeader : Last.Reason,
+                text,
+                Last.Leader
+            );
     }
 
-    private RejectedException Refused() => Last.Members is { } members
-        ? new MembershipRefusedException(members.Refusal, Last.Text, members.Index, Last.Leader)
-        : new RejectedException(Last.Reason, Last.Text, Last.Leader);
+    private RejectedException Refused() =>
+        Last.Members is { } members
+            ? new MembershipRefusedException(members.Refusal, Last.Text, members.Index, Last.Leader)
+            : new RejectedException(Last.Reason, Last.Text, Last.Leader);
 
-    private UnknownOutcomeException Unknown(in WriteId write) => new(Last.IsAnswerLost ? Last.Text : $"Nobody told what became of the command. {Last.Text}", write)
-    {
-        IsAnswerLost = Last.IsAnswerLost,
-        IsForgotten = Last.IsForgotten,
-    };
+    private UnknownOutcomeException Unknown(in WriteId write) =>
+        new(Last.IsAnswerLost ? Last.Text : $"Nobody told what became of the command. {Last.Text}", write)
+        {
+            IsAnswerLost = Last.IsAnswerLost,
+            IsForgotten = Last.IsForgotten,
+        };
 }

@@ -65,7 +65,12 @@ public sealed class WriteSession
     /// The wait was cancelled. A session may still be opened, and the next write uses it. Exceptions from
     /// <paramref name="open"/> also propagate.
     /// </exception>
-    public async ValueTask<ulong?> OpenAsync(Func<Task<ulong?>> open, TimeSpan left, TimeProvider time, CancellationToken cancellation)
+    public async ValueTask<ulong?> OpenAsync(
+        Func<Task<ulong?>> open,
+        TimeSpan left,
+        TimeProvider time,
+        CancellationToken cancellation
+    )
     {
         if (Id is not 0 and ulong known)
         {
@@ -115,7 +120,12 @@ public sealed class WriteSession
 
             _outstanding.Add(++_next, false);
             TryGetLowest(out lowest, out _);
-            numbered = options with { Session = _session, Sequence = _next, AnsweredBelow = Planted.AnsweredTooMuch ? _next : lowest };
+            numbered = options with
+            {
+                Session = _session,
+                Sequence = _next,
+                AnsweredBelow = Planted.AnsweredTooMuch ? _next : lowest,
+            };
             return true;
         }
     }
@@ -138,7 +148,11 @@ public sealed class WriteSession
     {
         lock (_gate)
         {
-            if (_session == session && _outstanding.ContainsKey(number) && !(Planted.UnresolvedForgotten && _outstanding.Remove(number)))
+            if (
+                _session == session
+                && _outstanding.ContainsKey(number)
+                && !(Planted.UnresolvedForgotten && _outstanding.Remove(number))
+            )
             {
                 _outstanding[number] = true;
             }

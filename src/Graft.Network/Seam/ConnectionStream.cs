@@ -22,8 +22,7 @@ internal sealed class ConnectionStream(IConnection connection) : PlainStream
 
     public override void Write(ReadOnlySpan<byte> buffer) => _output.Write(buffer);
 
-    public override ValueTask WriteAsync(
-        ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
         _output.WriteAsync(buffer, cancellationToken);
 
     protected override void Dispose(bool disposing)

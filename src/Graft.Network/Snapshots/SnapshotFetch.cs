@@ -5,7 +5,12 @@ namespace Graft.Network;
 /// <param name="Refusal">The reason, if the fetch was refused.</param>
 /// <param name="Text">A one-sentence error message, or empty on success.</param>
 /// <param name="ReceivedBytes">The number of bytes that this fetch received.</param>
-public readonly record struct SnapshotFetch(SnapshotFetchOutcome Outcome, SnapshotRefusal Refusal, string Text, long ReceivedBytes);
+public readonly record struct SnapshotFetch(
+    SnapshotFetchOutcome Outcome,
+    SnapshotRefusal Refusal,
+    string Text,
+    long ReceivedBytes
+);
 
 /// <summary>The outcome of a snapshot fetch.</summary>
 public enum SnapshotFetchOutcome

@@ -37,7 +37,13 @@ public sealed class SnapshotFetcher
     /// </returns>
     /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
     public async ValueTask<SnapshotFetch> FetchAsync(
-        NodeAddress address, NodeId node, GroupId group, EntryId last, ISnapshotSink sink, CancellationToken cancellation)
+        NodeAddress address,
+        NodeId node,
+        GroupId group,
+        EntryId last,
+        ISnapshotSink sink,
+        CancellationToken cancellation
+    )
     {
         ArgumentNullException.ThrowIfNull(sink);
         var hello = new Hello
@@ -52,7 +58,16 @@ public sealed class SnapshotFetcher
         Dialed dialed;
         try
         {
-            dialed = await Dialer.DialAsync(_network, address, hello, _policy.Credential, _options.ConnectTimeout, _options.HelloTimeout, _time, cancellation);
+            dialed = await Dialer.DialAsync(
+                _network,
+                address,
+                hello,
+                _policy.Credential,
+                _options.ConnectTimeout,
+                _options.HelloTimeout,
+                _time,
+                cancellation
+            );
         }
         catch (IOException exception)
         {
@@ -62,7 +77,9 @@ public sealed class SnapshotFetcher
         try
         {
             using CancellationTokenRegistration registration = cancellation.UnsafeRegister(
-                static state => ((IConnection)state!).Abort(), dialed.Connection);
+                static state => ((IConnection)state!).Abort(),
+                dialed.Connection
+            );
             SnapshotFetch fetch = await FetchAsync(dialed, group, last, sink);
             cancellation.ThrowIfCancellationRequested();
             return fetch;
@@ -100,8 +117,16 @@ public sealed class SnapshotFetcher
         }
 
         return watch.HasExpired
-            ? Ended(SnapshotFetchOutcome.Stalled, $"No byte came for {_options.SnapshotPatience.TotalSeconds:0.###} s.", transfer.Received)
-            : Ended(SnapshotFetchOutcome.Lost, dialed.Reader.Error ?? "The sender has closed the connection.", transfer.Received);
+            ? Ended(
+                SnapshotFetchOutcome.Stalled,
+                $"No byte came for {_options.SnapshotPatience.TotalSeconds:0.###} s.",
+                transfer.Received
+            )
+            : Ended(
+                SnapshotFetchOutcome.Lost,
+                dialed.Reader.Error ?? "The sender has closed the connection.",
+                transfer.Received
+            );
     }
 
     private static SnapshotFetch Ended(SnapshotFetchOutcome outcome, string text, long received) =>

@@ -20,15 +20,17 @@ internal sealed class SnapshotTransfer
 
     /// <summary>Handles one frame.</summary>
     /// <returns>The result if the fetch has finished, otherwise null.</returns>
-    internal SnapshotFetch? HandleFrame(FrameType type, in ReadOnlySequence<byte> body) => type switch
-    {
-        FrameType.SnapshotHeader when _total == NoHeader => Begin(body.ToArray()),
-        FrameType.Chunk when _total != NoHeader => Write(body),
-        FrameType.SnapshotEnd when _offset == _total => Ended(SnapshotFetchOutcome.Complete, ""),
-        FrameType.FetchRefused when SnapshotCodec.TryReadRefusal(body.ToArray(), out SnapshotRefusal refusal, out string text) =>
-            new SnapshotFetch(SnapshotFetchOutcome.Refused, refusal, text, Received),
-        _ => Ended(SnapshotFetchOutcome.Lost, $"A frame of type {type} came where none may."),
-    };
+    internal SnapshotFetch? HandleFrame(FrameType type, in ReadOnlySequence<byte> body) =>
+        type switch
+        {
+            FrameType.SnapshotHeader when _total == NoHeader => Begin(body.ToArray()),
+            FrameType.Chunk when _total != NoHeader => Write(body),
+            FrameType.SnapshotEnd when _offset == _total => Ended(SnapshotFetchOutcome.Complete, ""),
+            FrameType.FetchRefused
+                when SnapshotCodec.TryReadRefusal(body.ToArray(), out SnapshotRefusal refusal, out string text) =>
+                new SnapshotFetch(SnapshotFetchOutcome.Refused, refusal, text, Received),
+            _ => Ended(SnapshotFetchOutcome.Lost, $"A frame of type {type} came where none may."),
+        };
 
     private SnapshotFetch? Begin(ReadOnlySpan<byte> body)
     {
@@ -38,7 +40,9 @@ internal sealed class SnapshotTransfer
         }
 
         _total = total;
-        return _sink.Begin(total, checksum) ? null : Ended(SnapshotFetchOutcome.SinkRefused, "The sink has begun another file.");
+        return _sink.Begin(total, checksum)
+            ? null
+            : Ended(SnapshotFetchOutcome.SinkRefused, "The sink has begun another file.");
     }
 
     private SnapshotFetch? Write(in ReadOnlySequence<byte> body)
@@ -68,5 +72,6 @@ internal sealed class SnapshotTransfer
         return null;
     }
 
-    private SnapshotFetch Ended(SnapshotFetchOutcome outcome, string text) => new(outcome, SnapshotRefusal.None, text, Received);
+    private SnapshotFetch Ended(SnapshotFetchOutcome outcome, string text) =>
+        new(outcome, SnapshotRefusal.None, text, Received);
 }

@@ -22,7 +22,8 @@ internal sealed class CertificateFiles
     private X509Certificate2Collection? _authorities;
     private string _lastError = "";
 
-    internal CertificateFiles(TlsOptions options, Action<NetworkEvent>? happened) => (_options, _happened) = (options, happened);
+    internal CertificateFiles(TlsOptions options, Action<NetworkEvent>? happened) =>
+        (_options, _happened) = (options, happened);
 
     /// <returns>An object that unsubscribes when disposed.</returns>
     internal IDisposable Watch(Action<NetworkEvent> watcher)
@@ -51,13 +52,18 @@ internal sealed class CertificateFiles
             {
                 if (_bytes is null)
                 {
-                    throw new IOException($"The certificate {_options.CertificatePath ?? _options.AuthorityPath} can't be read: {exception.Message}", exception);
+                    throw new IOException(
+                        $"The certificate {_options.CertificatePath ?? _options.AuthorityPath} can't be read: {exception.Message}",
+                        exception
+                    );
                 }
 
                 if (_lastError != exception.Message)
                 {
                     _lastError = exception.Message;
-                    Notify($"{_options.CertificatePath} can't be read, and the certificate of before stays: {exception.Message}");
+                    Notify(
+                        $"{_options.CertificatePath} can't be read, and the certificate of before stays: {exception.Message}"
+                    );
                 }
             }
 
@@ -142,11 +148,14 @@ internal sealed class CertificateFiles
     // Issuers such as cert-manager leave the subject empty and put the names only in an extension.
     private static string Describe(X509Certificate2 certificate)
     {
-        string whose = certificate.Subject is { Length: > 0 } subject ? subject
+        string whose =
+            certificate.Subject is { Length: > 0 } subject ? subject
             : SocketNetwork.NamesOf(certificate) is { Count: > 0 } names ? string.Join(", ", names)
             : $"serial number {certificate.SerialNumber}";
         return string.Create(
-            CultureInfo.InvariantCulture, $"{whose}, until {certificate.NotAfter.ToUniversalTime():yyyy-MM-dd}");
+            CultureInfo.InvariantCulture,
+            $"{whose}, until {certificate.NotAfter.ToUniversalTime():yyyy-MM-dd}"
+        );
     }
 
     private SslStreamCertificateContext Load(byte[] certificate, byte[] key)
@@ -154,7 +163,11 @@ internal sealed class CertificateFiles
         bool isPem = certificate.AsSpan().IndexOf("-----BEGIN"u8) >= 0;
         if (!isPem)
         {
-            return SslStreamCertificateContext.Create(X509CertificateLoader.LoadPkcs12(certificate, _options.Password), null, offline: true);
+            return SslStreamCertificateContext.Create(
+                X509CertificateLoader.LoadPkcs12(certificate, _options.Password),
+                null,
+                offline: true
+            );
         }
 
         string pem = Text(certificate);
@@ -178,7 +191,11 @@ internal sealed class CertificateFiles
             return null;
         }
 
-        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
         policy.CustomTrustStore.AddRange(authorities);
         return policy;
     }
@@ -197,8 +214,7 @@ internal sealed class CertificateFiles
 #pragma warning disable CA1031 // An application's callback must not fail the unrelated handshake that triggered it.
             catch (Exception)
 #pragma warning restore CA1031
-            {
-            }
+            { }
         }
     }
 

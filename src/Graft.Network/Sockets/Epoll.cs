@@ -73,7 +73,8 @@ internal static unsafe partial class Epoll
         {
             told[i] = (
                 BinaryPrimitives.ReadUInt32LittleEndian(new ReadOnlySpan<byte>(each, 4)),
-                BinaryPrimitives.ReadUInt64LittleEndian(new ReadOnlySpan<byte>(each + DataOffset, 8)));
+                BinaryPrimitives.ReadUInt64LittleEndian(new ReadOnlySpan<byte>(each + DataOffset, 8))
+            );
         }
 
         return count;

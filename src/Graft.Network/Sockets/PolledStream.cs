@@ -76,7 +76,9 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
     }
 
     public override async ValueTask WriteAsync(
-        ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        ReadOnlyMemory<byte> buffer,
+        CancellationToken cancellationToken = default
+    )
     {
         while (buffer.Length > 0)
         {
@@ -128,9 +130,7 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
     internal async ValueTask WaitWritableAsync(CancellationToken cancellation) =>
         await _write.WaitAsync(default, cancellation);
 
-    public override void Flush()
-    {
-    }
+    public override void Flush() { }
 
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -297,9 +297,9 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
             short version = _source.Version;
             Volatile.Write(ref _state, Waiting);
             _cancellation = cancellation.UnsafeRegister(
-                static (transfer, token) =>
-                    ((Transfer)transfer!).EndElsewhere(new OperationCanceledException(token)),
-                this);
+                static (transfer, token) => ((Transfer)transfer!).EndElsewhere(new OperationCanceledException(token)),
+                this
+            );
             EndIfOver(stream.TryArm());
             return new ValueTask<int>(this, version);
         }
@@ -371,7 +371,11 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
         ValueTaskSourceStatus IValueTaskSource<int>.GetStatus(short token) => _source.GetStatus(token);
 
         void IValueTaskSource<int>.OnCompleted(
-            Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags)
+            Action<object?> continuation,
+            object? state,
+            short token,
+            ValueTaskSourceOnCompletedFlags flags
+        )
         {
             _source.OnCompleted(continuation, state, token, flags);
             _registration.Make();

@@ -37,7 +37,12 @@ internal sealed class SocketConnection : IConnection
     /// The socket's stream if <see cref="SocketPoller"/> drives it, or null to use .NET's asynchronous sockets.
     /// </param>
     internal SocketConnection(
-        Socket socket, TlsOptions? tls, CertificateFiles? certificates, NodeAddress? dialed, PolledStream? polled)
+        Socket socket,
+        TlsOptions? tls,
+        CertificateFiles? certificates,
+        NodeAddress? dialed,
+        PolledStream? polled
+    )
     {
         (_socket, _tls, _certificates, _dialed, _polled) = (socket, tls, certificates, dialed, polled);
         _remote = socket.RemoteEndPoint;
@@ -59,7 +64,10 @@ internal sealed class SocketConnection : IConnection
         }
 
         _stream = _polled ?? (Stream)new NetworkStream(_socket, ownsSocket: true);
-        if (_tls is not null && (!_tls.AllowsPlain || _dialed is not null || await PeekAsync(cancellation) is Nothing or TlsHandshake))
+        if (
+            _tls is not null
+            && (!_tls.AllowsPlain || _dialed is not null || await PeekAsync(cancellation) is Nothing or TlsHandshake)
+        )
         {
             _stream = await SecureAsync(_stream, _tls, cancellation);
         }
@@ -147,14 +155,17 @@ internal sealed class SocketConnection : IConnection
                         ClientCertificateContext = own,
                         CertificateChainPolicy = policy,
                     },
-                    cancellation);
+                    cancellation
+                );
             }
             else
             {
                 await secure.AuthenticateAsServerAsync(_certificates!.ReadForServer(), cancellation);
             }
 
-            PeerNames = secure.RemoteCertificate is X509Certificate2 certificate ? SocketNetwork.NamesOf(certificate) : [];
+            PeerNames = secure.RemoteCertificate is X509Certificate2 certificate
+                ? SocketNetwork.NamesOf(certificate)
+                : [];
             return secure;
         }
         catch (Exception exception)

@@ -29,11 +29,14 @@ internal sealed class SocketListener : IListener
                 PolledStream? polled = SocketPoller.Shared is { } poller ? new PolledStream(poller, socket) : null;
                 return new SocketConnection(socket, _tls, _certificates, dialed: null, polled);
             }
-            catch (Exception exception) when (_isClosed && exception is SocketException or ObjectDisposedException or OperationCanceledException)
+            catch (Exception exception)
+                when (_isClosed && exception is SocketException or ObjectDisposedException or OperationCanceledException
+                )
             {
                 return null;
             }
-            catch (SocketException exception) when (exception.SocketErrorCode is SocketError.ConnectionReset or SocketError.ConnectionAborted)
+            catch (SocketException exception)
+                when (exception.SocketErrorCode is SocketError.ConnectionReset or SocketError.ConnectionAborted)
             {
                 // The connection was closed before we accepted it.
             }

@@ -27,7 +27,10 @@ public sealed class SocketNetwork : INetwork
         _options = options ?? new SocketNetworkOptions();
         if (_options.Tls is { AllowsPlain: true, RequiresClientCertificate: true })
         {
-            throw new ArgumentException("Either AllowsPlain or RequiresClientCertificate was expected: who connects without TLS shows no certificate.", nameof(options));
+            throw new ArgumentException(
+                "Either AllowsPlain or RequiresClientCertificate was expected: who connects without TLS shows no certificate.",
+                nameof(options)
+            );
         }
 
         _certificates = _options.Tls is null ? null : new CertificateFiles(_options.Tls, _options.Happened);
@@ -46,7 +49,11 @@ public sealed class SocketNetwork : INetwork
         }
     }
 
-    private async ValueTask<IConnection> ConnectAsync(NodeAddress address, TlsOptions? tls, CancellationToken cancellation)
+    private async ValueTask<IConnection> ConnectAsync(
+        NodeAddress address,
+        TlsOptions? tls,
+        CancellationToken cancellation
+    )
     {
         Socket? socket = null;
         PolledStream? polled = null;
@@ -70,7 +77,12 @@ public sealed class SocketNetwork : INetwork
         catch (Exception exception) when (exception is not IOException)
         {
             socket?.Dispose();
-            if (exception is SocketException or System.Security.Authentication.AuthenticationException or ObjectDisposedException)
+            if (
+                exception
+                is SocketException
+                    or System.Security.Authentication.AuthenticationException
+                    or ObjectDisposedException
+            )
             {
                 throw new IOException($"Can't connect to {address}: {exception.Message.TrimEnd('.')}.", exception);
             }
@@ -86,7 +98,10 @@ public sealed class SocketNetwork : INetwork
 
     // Equivalent to Socket.ConnectAsync, but without .NET's socket threads.
     private static async ValueTask<(Socket Socket, PolledStream Stream)> ConnectAsync(
-        SocketPoller poller, NodeAddress address, CancellationToken cancellation)
+        SocketPoller poller,
+        NodeAddress address,
+        CancellationToken cancellation
+    )
     {
         IPAddress[] targets = IPAddress.TryParse(address.Host, out IPAddress? ip)
             ? [ip]
@@ -160,7 +175,12 @@ public sealed class SocketNetwork : INetwork
         int count = accepted.Receive(start, SocketFlags.Peek);
         return Preamble.IsOurs(start[..count])
             ? new SocketConnection(
-                accepted, tls: null, certificates: null, dialed: null, new PolledStream(poller, accepted))
+                accepted,
+                tls: null,
+                certificates: null,
+                dialed: null,
+                new PolledStream(poller, accepted)
+            )
             : null;
     }
 
@@ -202,9 +222,18 @@ public sealed class SocketNetwork : INetwork
     public static IReadOnlyList<string> NamesOf(X509Certificate2 certificate)
     {
         ArgumentNullException.ThrowIfNull(certificate);
-        IEnumerable<string> alternatives = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
-            .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(ip => ip.ToString())));
-        return [.. alternatives, .. new[] { certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false) }.Where(name => name.Length > 0)];
+        IEnumerable<string> alternatives = certificate
+            .Extensions.OfType<X509SubjectAlternativeNameExtension>()
+            .SelectMany(names =>
+                names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(ip => ip.ToString()))
+            );
+        return
+        [
+            .. alternatives,
+            .. new[] { certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false) }.Where(name =>
+                name.Length > 0
+            ),
+        ];
     }
 
     /// <summary>

@@ -29,7 +29,8 @@ internal static class SecretBytes
         };
         try
         {
-            return Encoding.GetEncoding(name, EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback)
+            return Encoding
+                .GetEncoding(name, EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback)
                 .GetString(bytes[mark..]);
         }
         catch (DecoderFallbackException unread)

@@ -38,21 +38,31 @@ public sealed record CatchUpProgress
     /// </summary>
     public required bool IsEnd { get; init; }
 
-    public override string ToString() => Phase switch
-    {
-        CatchUpPhase.Unheard => $"{Member.Id} hasn't answered yet.",
-        CatchUpPhase.Probing => $"{Member.Id} is being asked what it has; {EntriesLeft} entries are missing.",
-        CatchUpPhase.Snapshot => string.Create(
-            CultureInfo.InvariantCulture, $"{Member.Id} has {BytesDone} of {BytesDone + BytesLeft} bytes of the snapshot{Ending("bytes")}."),
-        CatchUpPhase.Log => string.Create(CultureInfo.InvariantCulture, $"{Member.Id} has the log up to {Match}; {EntriesLeft} entries are missing{Ending("entries")}."),
-        CatchUpPhase.CaughtUp => $"{Member} has caught up.",
-        CatchUpPhase.TooSlow => $"{Member.Id} is too slow: {EntriesLeft} entries are missing after ten rounds. It stays as it is, and can be removed.",
-        CatchUpPhase.Unfit => $"{Member.Id} has a log of the other kind: remove it, and give it a new id and an empty disk.",
-        _ => $"{Member.Id} no longer holds what it had acknowledged: remove it and add it empty.",
-    };
+    public override string ToString() =>
+        Phase switch
+        {
+            CatchUpPhase.Unheard => $"{Member.Id} hasn't answered yet.",
+            CatchUpPhase.Probing => $"{Member.Id} is being asked what it has; {EntriesLeft} entries are missing.",
+            CatchUpPhase.Snapshot => string.Create(
+                CultureInfo.InvariantCulture,
+                $"{Member.Id} has {BytesDone} of {BytesDone + BytesLeft} bytes of the snapshot{Ending("bytes")}."
+            ),
+            CatchUpPhase.Log => string.Create(
+                CultureInfo.InvariantCulture,
+                $"{Member.Id} has the log up to {Match}; {EntriesLeft} entries are missing{Ending("entries")}."
+            ),
+            CatchUpPhase.CaughtUp => $"{Member} has caught up.",
+            CatchUpPhase.TooSlow =>
+                $"{Member.Id} is too slow: {EntriesLeft} entries are missing after ten rounds. It stays as it is, and can be removed.",
+            CatchUpPhase.Unfit =>
+                $"{Member.Id} has a log of the other kind: remove it, and give it a new id and an empty disk.",
+            _ => $"{Member.Id} no longer holds what it had acknowledged: remove it and add it empty.",
+        };
 
     private string Ending(string unit) =>
-        Eta is { } eta ? string.Create(CultureInfo.InvariantCulture, $", {Rate:0} {unit} a second, {eta.TotalSeconds:0} s to go") : "";
+        Eta is { } eta
+            ? string.Create(CultureInfo.InvariantCulture, $", {Rate:0} {unit} a second, {eta.TotalSeconds:0} s to go")
+            : "";
 }
 
 /// <summary>A member's catch-up phase, as seen by the leader. The values are part of the wire format.</summary>

@@ -7,14 +7,10 @@ public abstract class GraftException : Exception
 {
     /// <param name="message">A description of the failure and of what the caller may assume.</param>
     protected GraftException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 
     /// <param name="message">A description of the failure and of what the caller may assume.</param>
     /// <param name="inner">The underlying exception.</param>
     protected GraftException(string message, Exception inner)
-        : base(message, inner)
-    {
-    }
+        : base(message, inner) { }
 }

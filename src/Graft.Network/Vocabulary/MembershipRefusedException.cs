@@ -30,11 +30,12 @@ public sealed class MembershipRefusedException : RejectedException
     public LogIndex Index { get; }
 
     // Transient refusals map to the same reasons as for writes, so callers know to wait or try another node.
-    private static RejectReason ReasonOf(MembershipRefusal refusal) => refusal switch
-    {
-        MembershipRefusal.NotLeader => RejectReason.NotLeader,
-        MembershipRefusal.NoOwnTermCommit or MembershipRefusal.TransferInProgress => RejectReason.NoLeader,
-        MembershipRefusal.Overloaded => RejectReason.Overloaded,
-        _ => RejectReason.MembersRefused,
-    };
+    private static RejectReason ReasonOf(MembershipRefusal refusal) =>
+        refusal switch
+        {
+            MembershipRefusal.NotLeader => RejectReason.NotLeader,
+            MembershipRefusal.NoOwnTermCommit or MembershipRefusal.TransferInProgress => RejectReason.NoLeader,
+            MembershipRefusal.Overloaded => RejectReason.Overloaded,
+            _ => RejectReason.MembersRefused,
+        };
 }

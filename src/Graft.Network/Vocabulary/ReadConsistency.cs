@@ -6,7 +6,8 @@ namespace Graft;
 /// <summary>The consistency level of a read. The default is <see cref="Linearizable"/> (thesis §6.4).</summary>
 public readonly record struct ReadConsistency
 {
-    private ReadConsistency(ReadConsistencyKind kind, TimeSpan age, LogIndex index) => (Kind, Age, Index) = (kind, age, index);
+    private ReadConsistency(ReadConsistencyKind kind, TimeSpan age, LogIndex index) =>
+        (Kind, Age, Index) = (kind, age, index);
 
     /// <summary>
     /// A read that sees every write acknowledged on any node before the read began. It costs one quorum round trip,
@@ -62,12 +63,16 @@ public readonly record struct ReadConsistency
     /// </summary>
     public static ReadConsistency AtLeast(LogIndex index) => new(ReadConsistencyKind.AtLeast, default, index);
 
-    public override string ToString() => Kind switch
-    {
-        ReadConsistencyKind.Bounded => string.Create(CultureInfo.InvariantCulture, $"bounded({Age.TotalMilliseconds:0.###} ms)"),
-        ReadConsistencyKind.AtLeast => $"at least({Index})",
-        _ => Kind.ToString().ToLowerInvariant(),
-    };
+    public override string ToString() =>
+        Kind switch
+        {
+            ReadConsistencyKind.Bounded => string.Create(
+                CultureInfo.InvariantCulture,
+                $"bounded({Age.TotalMilliseconds:0.###} ms)"
+            ),
+            ReadConsistencyKind.AtLeast => $"at least({Index})",
+            _ => Kind.ToString().ToLowerInvariant(),
+        };
 }
 
 /// <summary>The levels of <see cref="ReadConsistency"/>. The values are part of the wire format.</summary>

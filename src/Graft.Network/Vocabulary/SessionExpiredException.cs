@@ -6,7 +6,9 @@ namespace Graft;
 /// </summary>
 /// <param name="write">Identifies the command.</param>
 public sealed class SessionExpiredException(WriteId write)
-    : GraftException($"Session {write.Session} has expired or was closed. Nothing was done now; whether number {write.Sequence} was done earlier isn't known.")
+    : GraftException(
+        $"Session {write.Session} has expired or was closed. Nothing was done now; whether number {write.Sequence} was done earlier isn't known."
+    )
 {
     /// <summary>Gets the id of the command that was sent in the expired session.</summary>
     public WriteId Write { get; } = write;

@@ -122,12 +122,14 @@ public sealed class AsyncSignal : IValueTaskSource, ILongWork
     }
 
     // Never defer under an application's synchronization context, which does its own scheduling.
-    private bool TryDefer() => SynchronizationContext.Current == _simulated && Work switch
-    {
-        LoopWork.Short => InlineWork.TryAdd((IThreadPoolWorkItem)this),
-        LoopWork.Long => InlineWork.TryAdd((ILongWork)this),
-        _ => false,
-    };
+    private bool TryDefer() =>
+        SynchronizationContext.Current == _simulated
+        && Work switch
+        {
+            LoopWork.Short => InlineWork.TryAdd((IThreadPoolWorkItem)this),
+            LoopWork.Long => InlineWork.TryAdd((ILongWork)this),
+            _ => false,
+        };
 
     private bool TryTake()
     {
@@ -170,13 +172,20 @@ public sealed class AsyncSignal : IValueTaskSource, ILongWork
     ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => _core.GetStatus(token);
 
     void IValueTaskSource.OnCompleted(
-        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags)
+        Action<object?> continuation,
+        object? state,
+        short token,
+        ValueTaskSourceOnCompletedFlags flags
+    )
     {
         // In a simulation this class chooses the thread itself, as it does in production, so ignore the scheduling
         // context.
         _core.OnCompleted(
-            continuation, state, token,
-            _simulated is null ? flags : flags & ~ValueTaskSourceOnCompletedFlags.UseSchedulingContext);
+            continuation,
+            state,
+            token,
+            _simulated is null ? flags : flags & ~ValueTaskSourceOnCompletedFlags.UseSchedulingContext
+        );
         _registration.Make();
     }
 

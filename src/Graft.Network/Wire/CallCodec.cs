@@ -15,7 +15,13 @@ internal static class CallCodec
     /// <summary>Status (2), zero (2), retry after, milliseconds (4).</summary>
     internal const int ResponseHeadBytes = 8;
 
-    internal static void WriteRequest(Span<byte> destination, ushort method, GroupId group, byte hops, TimeSpan remaining)
+    internal static void WriteRequest(
+        Span<byte> destination,
+        ushort method,
+        GroupId group,
+        byte hops,
+        TimeSpan remaining
+    )
     {
         var writer = new WireWriter(destination);
         writer.Write(method);
@@ -27,7 +33,12 @@ internal static class CallCodec
 
     /// <summary>Parses the fixed fields at the start of a request body.</summary>
     internal static bool TryReadRequest(
-        in ReadOnlySequence<byte> body, out ushort method, out GroupId group, out byte hops, out TimeSpan remaining)
+        in ReadOnlySequence<byte> body,
+        out ushort method,
+        out GroupId group,
+        out byte hops,
+        out TimeSpan remaining
+    )
     {
         var reader = new WireReader(HeadOf(body, stackalloc byte[RequestHeadBytes]));
         method = reader.ReadUInt16();
@@ -74,5 +85,6 @@ internal static class CallCodec
     // expired.
     private const uint DayMilliseconds = 86_400_000;
 
-    private static uint Milliseconds(TimeSpan span) => (uint)Math.Clamp(Math.Ceiling(span.TotalMilliseconds), 0, uint.MaxValue);
+    private static uint Milliseconds(TimeSpan span) =>
+        (uint)Math.Clamp(Math.Ceiling(span.TotalMilliseconds), 0, uint.MaxValue);
 }

@@ -12,13 +12,19 @@ internal static class ConnectionFaults
     /// throws <see cref="OperationCanceledException"/>.
     /// </summary>
     internal static bool Is(Exception exception) =>
-        exception is IOException or SocketException or AuthenticationException or OperationCanceledException or InvalidOperationException;
+        exception
+            is IOException
+                or SocketException
+                or AuthenticationException
+                or OperationCanceledException
+                or InvalidOperationException;
 
     /// <summary>
     /// Wraps any exception from opening a connection. Opening runs third-party code on untrusted input, such as a
     /// certificate, so any exception affects only that connection.
     /// </summary>
-    internal static IOException NotOpened(Exception exception) => new($"{exception.GetType().Name}: {exception.Message}", exception);
+    internal static IOException NotOpened(Exception exception) =>
+        new($"{exception.GetType().Name}: {exception.Message}", exception);
 
     /// <summary>Calls <see cref="IConnection.OpenAsync"/> and wraps unexpected exceptions.</summary>
     /// <exception cref="IOException">The connection could not be established.</exception>

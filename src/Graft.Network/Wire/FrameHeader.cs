@@ -33,7 +33,8 @@ internal readonly record struct FrameHeader(FrameType Type, int Length, ulong Id
         BinaryPrimitives.WriteUInt64LittleEndian(destination[12..], id);
     }
 
-    internal static void WriteLength(Span<byte> header, int length) => BinaryPrimitives.WriteInt32LittleEndian(header[4..], length);
+    internal static void WriteLength(Span<byte> header, int length) =>
+        BinaryPrimitives.WriteInt32LittleEndian(header[4..], length);
 
     /// <summary>Writes the checksums of every frame in a buffer of consecutive frames.</summary>
     internal static void SealAll(Span<byte> frames)
@@ -84,7 +85,8 @@ internal readonly record struct FrameHeader(FrameType Type, int Length, ulong Id
                 type,
                 (int)length,
                 BinaryPrimitives.ReadUInt64LittleEndian(source[12..]),
-                BinaryPrimitives.ReadUInt32LittleEndian(source[20..]));
+                BinaryPrimitives.ReadUInt32LittleEndian(source[20..])
+            );
         }
 
         return error.Length == 0;

@@ -155,7 +155,8 @@ internal sealed class FrameReader
 
         if (header.Length > _lengthMax)
         {
-            Error = $"A frame of type {header.Type} claims {header.Length} bytes where at most {_lengthMax} are allowed.";
+            Error =
+                $"A frame of type {header.Type} claims {header.Length} bytes where at most {_lengthMax} are allowed.";
             return false;
         }
 

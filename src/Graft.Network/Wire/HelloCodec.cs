@@ -72,14 +72,20 @@ internal static class HelloCodec
         var epoch = new Epoch(reader.ReadUInt64());
         WireReader rest = reader;
         Login? login = ReadLogin(ref rest);
-        LogExtent log = !rest.HasFailed && rest.Remaining >= 2 * sizeof(ulong) ? new LogExtent(rest.ReadUInt64(), rest.ReadUInt64()) : default;
+        LogExtent log =
+            !rest.HasFailed && rest.Remaining >= 2 * sizeof(ulong)
+                ? new LogExtent(rest.ReadUInt64(), rest.ReadUInt64())
+                : default;
 
         NodeAddress? target = rest.Remaining > 0 ? ReadAddress(ref rest) : null;
         log = rest.Remaining >= sizeof(ulong) ? log with { Start = rest.ReadUInt64() } : log;
 
         // Only call connections may omit the node id, and a running node always has an incarnation.
         bool isNode = (flags & HasNode) != 0;
-        bool isSound = !reader.HasFailed && versions.Min <= versions.Max && (flags & ~(HasNode | HasExpected)) == 0
+        bool isSound =
+            !reader.HasFailed
+            && versions.Min <= versions.Max
+            && (flags & ~(HasNode | HasExpected)) == 0
             && (isNode || (kind == ConnectionKind.Call && node == 0 && incarnation == 0))
             && (!isNode || incarnation != 0)
             && ((flags & HasExpected) != 0 || expected == 0);
@@ -129,7 +135,10 @@ internal static class HelloCodec
             Node = new NodeId(reader.ReadUInt64()),
             Incarnation = new Incarnation(reader.ReadUInt32()),
             Advertised = ReadAddress(ref reader),
-            Proof = reader.Remaining > 0 && reader.ReadByte() == HasProof ? reader.ReadBytes(LoginKeys.Size).ToArray() : default,
+            Proof =
+                reader.Remaining > 0 && reader.ReadByte() == HasProof
+                    ? reader.ReadBytes(LoginKeys.Size).ToArray()
+                    : default,
             ElectionTimeout = TimeSpan.FromMicroseconds(reader.Remaining >= sizeof(uint) ? reader.ReadUInt32() : 0),
         };
         return reader.HasFailed || welcome.Incarnation == Incarnation.Unknown ? null : welcome;
@@ -177,7 +186,8 @@ internal static class HelloCodec
         return Encoding.UTF8.GetString(reader.ReadBytes(length));
     }
 
-    private static void WriteAddress(ref WireWriter writer, NodeAddress? address) => WriteShort(ref writer, address?.ToString() ?? "");
+    private static void WriteAddress(ref WireWriter writer, NodeAddress? address) =>
+        WriteShort(ref writer, address?.ToString() ?? "");
 
     private static void WriteNonce(ref WireWriter writer, UInt128 nonce)
     {

@@ -51,8 +51,11 @@ public static class InlineWork
     {
         // Don't gather under an application's synchronization context or task scheduler, which does its own scheduling.
         GatheredWork gathered = _gathered ??= new GatheredWork();
-        if (gathered.IsOpen || SynchronizationContext.Current is not (null or SimulatedThreads { Gathers: true })
-            || TaskScheduler.Current != TaskScheduler.Default)
+        if (
+            gathered.IsOpen
+            || SynchronizationContext.Current is not (null or SimulatedThreads { Gathers: true })
+            || TaskScheduler.Current != TaskScheduler.Default
+        )
         {
             return default;
         }

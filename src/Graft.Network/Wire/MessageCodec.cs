@@ -39,7 +39,12 @@ internal static class MessageCodec
     /// </summary>
     /// <returns>The number of bytes written.</returns>
     internal static int Write(
-        Span<byte> destination, GroupId group, in Message message, ReadOnlySpan<WireEntry> entries, in MessageEnds ends)
+        Span<byte> destination,
+        GroupId group,
+        in Message message,
+        ReadOnlySpan<WireEntry> entries,
+        in MessageEnds ends
+    )
     {
         MessageFields fields = FieldsOf(message, ends);
         var writer = new WireWriter(destination);
@@ -102,10 +107,12 @@ internal static class MessageCodec
         var kind = (MessageKind)reader.ReadByte();
         var fields = (MessageFields)reader.ReadUInt16();
         bool isAppend = kind == MessageKind.AppendEntries;
-        if (kind is MessageKind.None or > MessageKind.ReadIndexReply
+        if (
+            kind is MessageKind.None or > MessageKind.ReadIndexReply
             || (fields & ~Known) != 0
             || ((fields & MessageFields.Membership) != 0 && !isAppend)
-            || ((fields & MessageFields.Snapshot) != 0) != (kind == MessageKind.InstallSnapshot))
+            || ((fields & MessageFields.Snapshot) != 0) != (kind == MessageKind.InstallSnapshot)
+        )
         {
             reader.Fail();
             return;
@@ -126,7 +133,8 @@ internal static class MessageCodec
             Term = new Term(reader.ReadVarint()),
             Flags = (MessageFlags)ReadByteIf(ref reader, fields, MessageFields.Flags),
             Reason = (MessageReason)ReadByteIf(ref reader, fields, MessageFields.Reason),
-            Entry = (fields & MessageFields.Entry) != 0 ? EntryId.Of(reader.ReadVarint(), reader.ReadVarint()) : default,
+            Entry =
+                (fields & MessageFields.Entry) != 0 ? EntryId.Of(reader.ReadVarint(), reader.ReadVarint()) : default,
             Last = new LogIndex(ReadIf(ref reader, fields, MessageFields.Last)),
             EntriesTerm = new Term(ReadIf(ref reader, fields, MessageFields.EntriesTerm)),
             Commit = new LogIndex(ReadIf(ref reader, fields, MessageFields.Commit)),
@@ -139,9 +147,14 @@ internal static class MessageCodec
 
         // Enforce the canonical encoding: reject fields that a sender would omit because they are zero or match the
         // handshake.
-        if (reader.HasFailed || FieldsOf(message, ends) != (fields & ~MessageFields.Membership)
-            || message.Flags > (MessageFlags)63 || message.Reason > MessageReason.OtherLogKind
-            || count > WireLimits.EntriesMax || count > (ulong)(reader.Remaining / EntryHeadBytesMin))
+        if (
+            reader.HasFailed
+            || FieldsOf(message, ends) != (fields & ~MessageFields.Membership)
+            || message.Flags > (MessageFlags)63
+            || message.Reason > MessageReason.OtherLogKind
+            || count > WireLimits.EntriesMax
+            || count > (ulong)(reader.Remaining / EntryHeadBytesMin)
+        )
         {
             reader.Fail();
             return;
@@ -206,7 +219,8 @@ internal static class MessageCodec
         return 0;
     }
 
-    private static long ReadLength(ref WireReader reader, MessageFields fields) => ReadLength(ref reader, ReadIf(ref reader, fields, MessageFields.Bytes));
+    private static long ReadLength(ref WireReader reader, MessageFields fields) =>
+        ReadLength(ref reader, ReadIf(ref reader, fields, MessageFields.Bytes));
 
     private static long ReadLength(ref WireReader reader, ulong value)
     {
@@ -269,7 +283,9 @@ internal static class MessageCodec
         }
 
         reader.ReadBytes((int)length);
-        return reader.HasFailed ? default : new WireEntry(kind, checksum, flags == HeaderOnlyFlag, body.Slice(start, (int)length));
+        return reader.HasFailed
+            ? default
+            : new WireEntry(kind, checksum, flags == HeaderOnlyFlag, body.Slice(start, (int)length));
     }
 
     private static bool TryReadMembership(ReadOnlySpan<WireEntry> entries, out Membership? membership)

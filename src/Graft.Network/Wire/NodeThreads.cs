@@ -116,9 +116,7 @@ internal static class NodeThreads
 
         public Hop GetAwaiter() => this;
 
-        public void GetResult()
-        {
-        }
+        public void GetResult() { }
 
         public void OnCompleted(Action continuation) => UnsafeOnCompleted(continuation);
 

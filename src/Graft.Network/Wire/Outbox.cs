@@ -19,6 +19,7 @@ internal sealed class Outbox
     // Small enough that the receiver can start while the sender is still encoding, and large enough that header
     // overhead is negligible.
     private const int BatchBytesTarget = 128 << 10;
+
     // The maximum size of one write to the connection, so that a large write on a slow link shows progress.
     private const int SliceBytes = 64 << 10;
     private const int FirstBytes = 4 << 10;
@@ -149,7 +150,11 @@ internal sealed class Outbox
         bool wakes;
         lock (_gate)
         {
-            if (size > WireLimits.BatchBytesMax || entries.Length > WireLimits.EntriesMax || !TryReserve_NeedsLock(FrameHeader.Size + size))
+            if (
+                size > WireLimits.BatchBytesMax
+                || entries.Length > WireLimits.EntriesMax
+                || !TryReserve_NeedsLock(FrameHeader.Size + size)
+            )
             {
                 return false;
             }
@@ -354,7 +359,9 @@ internal sealed class Outbox
         int needed = _filled + (int)size;
         if (_filling.Length < needed)
         {
-            byte[] larger = ArrayPool<byte>.Shared.Rent(Math.Max(needed, Math.Max(FirstBytes, Math.Min(_filling.Length * 2, _bytesMax))));
+            byte[] larger = ArrayPool<byte>.Shared.Rent(
+                Math.Max(needed, Math.Max(FirstBytes, Math.Min(_filling.Length * 2, _bytesMax)))
+            );
             _filling.AsSpan(0, _filled).CopyTo(larger);
             ReturnIfRented(ref _filling);
             _filling = larger;

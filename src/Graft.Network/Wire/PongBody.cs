@@ -11,7 +11,8 @@ internal static class PongBody
 {
     internal const int Size = 8;
 
-    internal static void Write(Span<byte> body, DateTimeOffset wall) => BinaryPrimitives.WriteInt64LittleEndian(body, wall.ToUnixTimeMilliseconds());
+    internal static void Write(Span<byte> body, DateTimeOffset wall) =>
+        BinaryPrimitives.WriteInt64LittleEndian(body, wall.ToUnixTimeMilliseconds());
 
     /// <returns>Null if the body contains no time or the time is out of range.</returns>
     internal static DateTimeOffset? TryRead(in ReadOnlySequence<byte> body)
@@ -24,6 +25,8 @@ internal static class PongBody
         Span<byte> bytes = stackalloc byte[Size];
         body.CopyTo(bytes);
         long wall = BinaryPrimitives.ReadInt64LittleEndian(bytes);
-        return wall >= 0 && wall <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() ? DateTimeOffset.FromUnixTimeMilliseconds(wall) : null;
+        return wall >= 0 && wall <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+            ? DateTimeOffset.FromUnixTimeMilliseconds(wall)
+            : null;
     }
 }

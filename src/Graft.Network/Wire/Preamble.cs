@@ -28,6 +28,8 @@ public static class Preamble
     internal static bool TryRead(ReadOnlySpan<byte> source, out ConnectionKind kind)
     {
         kind = source.Length >= Size ? (ConnectionKind)source[4] : default;
-        return IsOurs(source) && kind is >= ConnectionKind.Peer and <= ConnectionKind.Snapshot && source[5..Size].IndexOfAnyExcept((byte)0) < 0;
+        return IsOurs(source)
+            && kind is >= ConnectionKind.Peer and <= ConnectionKind.Snapshot
+            && source[5..Size].IndexOfAnyExcept((byte)0) < 0;
     }
 }

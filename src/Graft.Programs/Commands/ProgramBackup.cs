@@ -21,13 +21,19 @@ internal sealed class ProgramBackup(ProgramOptions options)
     /// <returns>Whether every database of the program has now been backed up.</returns>
     /// <exception cref="RequestRefusedException">There's no such database, or several and none was named.</exception>
     internal async Task<bool> WriteAsync(
-        GraftGroup pages, string? name, bool isLocal, Stream target, CancellationToken cancellation)
+        GraftGroup pages,
+        string? name,
+        bool isLocal,
+        Stream target,
+        CancellationToken cancellation
+    )
     {
         PageSource? source = null;
         await pages.VisitAsync(
             machine => source = ((PageStateMachine)machine).OpenSource(),
             isLocal ? ReadConsistency.Local : ReadConsistency.Linearizable,
-            cancellation: cancellation);
+            cancellation: cancellation
+        );
         string path = Path.Join(options.Home, $"backup-{Guid.NewGuid():N}.db");
         try
         {
@@ -39,7 +45,13 @@ internal sealed class ProgramBackup(ProgramOptions options)
             }
 
             await using var file = new FileStream(
-                path, FileMode.Open, FileAccess.Read, FileShare.None, bufferSize: 0, FileOptions.DeleteOnClose);
+                path,
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.None,
+                bufferSize: 0,
+                FileOptions.DeleteOnClose
+            );
             await file.CopyToAsync(target, cancellation);
             return CompletesBackup(chosen);
         }
@@ -71,5 +83,6 @@ internal sealed class ProgramBackup(ProgramOptions options)
         : name is not null && known.Contains(name, StringComparer.Ordinal) ? name
         : throw new RequestRefusedException(
             (name is null ? $"the program has {known.Length} databases; name one" : $"there is no database '{name}'")
-            + $": {string.Join(", ", known)}");
+                + $": {string.Join(", ", known)}"
+        );
 }

@@ -53,7 +53,8 @@ internal sealed class AppLocator : IAppLocator, IDisposable
         Func<bool> isUp,
         Func<NodeId, ValueTask<NodeAddress?>> find,
         MachineDialer dialer,
-        TimeProvider time)
+        TimeProvider time
+    )
     {
         (_self, _findLeader, _isUpNow, _findNode, _dialer, _time) = (self, leader, isUp, find, dialer, time);
         _ended = _ending.Token;
@@ -67,13 +68,15 @@ internal sealed class AppLocator : IAppLocator, IDisposable
     /// Returns the node that should run the application, as far as this node knows, or null if there is no leader.
     /// </param>
     /// <param name="isUp">Returns whether the application is running on this machine.</param>
-    internal static AppLocator Of(ClusterView cluster, Func<NodeId?> leader, Func<bool> isUp) => new(
-        cluster.Node.Id,
-        leader,
-        isUp,
-        async node => cluster.Find(await cluster.Group.StatusAsync(), node),
-        new MachineDialer(cluster.Network, cluster.Secret),
-        TimeProvider.System);
+    internal static AppLocator Of(ClusterView cluster, Func<NodeId?> leader, Func<bool> isUp) =>
+        new(
+            cluster.Node.Id,
+            leader,
+            isUp,
+            async node => cluster.Find(await cluster.Group.StatusAsync(), node),
+            new MachineDialer(cluster.Network, cluster.Secret),
+            TimeProvider.System
+        );
 
     /// <summary>
     /// Returns the HTTP route through which other machines connect to the application when it runs here.
@@ -82,8 +85,11 @@ internal sealed class AppLocator : IAppLocator, IDisposable
     internal Route RouteFor(IReadOnlyList<ListenRule> rules)
     {
         var calls = new ConnectionCalls(this, [.. rules.Select(static rule => rule.ProgramPort)]);
-        return new Route(
-            MachineDialer.Path, RequiredPermission.Administrator) { Get = calls.ServeAsync, IsStream = true };
+        return new Route(MachineDialer.Path, RequiredPermission.Administrator)
+        {
+            Get = calls.ServeAsync,
+            IsStream = true,
+        };
     }
 
     public async ValueTask<ProgramStream> ConnectAsync(int port, CancellationToken cancellation)
@@ -92,7 +98,8 @@ internal sealed class AppLocator : IAppLocator, IDisposable
         for (int attempt = 0; ; attempt++)
         {
             Task change = RefreshAsync(out NodeId? place);
-            ProgramStream? connected = place == _self ? await ConnectHereAsync(port, given.Token)
+            ProgramStream? connected =
+                place == _self ? await ConnectHereAsync(port, given.Token)
                 : place is { } other ? await ConnectThereAsync(other, port, given.Token)
                 : Fail("No node leads the cluster.");
             if (connected is not null)
@@ -129,9 +136,12 @@ internal sealed class AppLocator : IAppLocator, IDisposable
             }
             else
             {
-                SetLastError(string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"The program runs on this machine, and doesn't listen on port {port} of 127.0.0.1."));
+                SetLastError(
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"The program runs on this machine, and doesn't listen on port {port} of 127.0.0.1."
+                    )
+                );
                 await WaitAsync(change, PauseAfter(attempt), given.Token);
             }
         }
@@ -155,8 +165,7 @@ internal sealed class AppLocator : IAppLocator, IDisposable
         }
     }
 
-    private static TimeSpan PauseAfter(int attempt) =>
-        attempt > 4 ? LongestPause : FirstPause * (1 << attempt);
+    private static TimeSpan PauseAfter(int attempt) => attempt > 4 ? LongestPause : FirstPause * (1 << attempt);
 
     private async ValueTask<ProgramStream?> ConnectThereAsync(NodeId node, int port, CancellationToken cancellation)
     {
@@ -174,7 +183,8 @@ internal sealed class AppLocator : IAppLocator, IDisposable
 
         try
         {
-            return await _dialer.ConnectAsync(address, port, given.Token) is { } connected ? Track(connected, node)
+            return await _dialer.ConnectAsync(address, port, given.Token) is { } connected
+                ? Track(connected, node)
                 : Fail($"The node at {address} doesn't run the program.");
         }
         catch (IOException lost)

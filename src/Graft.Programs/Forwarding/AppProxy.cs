@@ -36,8 +36,8 @@ internal sealed class AppProxy : IAsyncDisposable
         TrustedProxies proxies,
         IAppLocator place,
         ILogger? logger,
-        CancellationToken cancellation) =>
-        OpenAsync(rule, mode, proxies, place, logger, TimeProvider.System, cancellation);
+        CancellationToken cancellation
+    ) => OpenAsync(rule, mode, proxies, place, logger, TimeProvider.System, cancellation);
 
     /// <summary>Starts listening, using the given clock.</summary>
     internal static async Task<AppProxy> OpenAsync(
@@ -47,7 +47,8 @@ internal sealed class AppProxy : IAsyncDisposable
         IAppLocator place,
         ILogger? logger,
         TimeProvider time,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         var log = new ProxyLog(logger, rule, time);
         try
@@ -67,7 +68,11 @@ internal sealed class AppProxy : IAsyncDisposable
 
     /// <exception cref="ProgramAbsentException">The application could not be reached in time.</exception>
     internal static async ValueTask<ProgramStream> ConnectAsync(
-        IAppLocator place, int port, TimeProvider time, CancellationToken cancellation)
+        IAppLocator place,
+        int port,
+        TimeProvider time,
+        CancellationToken cancellation
+    )
     {
         using var late = new CancellationTokenSource(WaitMax, time);
         using var given = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellation);
@@ -87,7 +92,8 @@ internal sealed class AppProxy : IAsyncDisposable
         IAppLocator place,
         ProxyLog log,
         TimeProvider time,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         var door = new HttpProxy(rule, proxies, place, log, time);
         try
@@ -103,7 +109,12 @@ internal sealed class AppProxy : IAsyncDisposable
     }
 
     private static AppProxy OpenBytes(
-        ListenRule rule, ForwardMode mode, IAppLocator place, ProxyLog log, TimeProvider time)
+        ListenRule rule,
+        ForwardMode mode,
+        IAppLocator place,
+        ProxyLog log,
+        TimeProvider time
+    )
     {
         if (mode == ForwardMode.Bytes)
         {

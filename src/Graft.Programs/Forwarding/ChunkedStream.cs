@@ -26,7 +26,9 @@ internal sealed class ChunkedStream(Stream connection, IDisposable owner) : Sequ
         connection.ReadAsync(buffer, cancellationToken);
 
     public override async ValueTask WriteAsync(
-        ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        ReadOnlyMemory<byte> buffer,
+        CancellationToken cancellationToken = default
+    )
     {
         while (buffer.Length > 0)
         {

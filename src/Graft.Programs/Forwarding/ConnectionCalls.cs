@@ -23,30 +23,45 @@ internal sealed class ConnectionCalls(AppLocator place, FrozenSet<int> ports)
         if (exchange.Caller.Login is { Kind: not LoginKind.Secret })
         {
             throw new RequestRefusedException(
-                StatusCodes.Status403Forbidden, "this is for nodes, which prove the cluster's secret");
+                StatusCodes.Status403Forbidden,
+                "this is for nodes, which prove the cluster's secret"
+            );
         }
 
-        if (!int.TryParse(
-            exchange.Parameters.Find("port"), NumberStyles.None, CultureInfo.InvariantCulture, out int port)
-            || !ports.Contains(port))
+        if (
+            !int.TryParse(
+                exchange.Parameters.Find("port"),
+                NumberStyles.None,
+                CultureInfo.InvariantCulture,
+                out int port
+            ) || !ports.Contains(port)
+        )
         {
             throw new RequestRefusedException(
-                StatusCodes.Status404NotFound, "port has to be one that --listen names on this machine, too");
+                StatusCodes.Status404NotFound,
+                "port has to be one that --listen names on this machine, too"
+            );
         }
 
-        if (exchange.Http.Features.Get<IHttpUpgradeFeature>() is not { IsUpgradableRequest: true } upgrade
-            || exchange.Request.Headers.Upgrade != MachineDialer.Protocol)
+        if (
+            exchange.Http.Features.Get<IHttpUpgradeFeature>() is not { IsUpgradableRequest: true } upgrade
+            || exchange.Request.Headers.Upgrade != MachineDialer.Protocol
+        )
         {
             exchange.Response.Headers.Upgrade = MachineDialer.Protocol;
             throw new RequestRefusedException(
-                StatusCodes.Status426UpgradeRequired, $"this takes the header Upgrade: {MachineDialer.Protocol}");
+                StatusCodes.Status426UpgradeRequired,
+                $"this takes the header Upgrade: {MachineDialer.Protocol}"
+            );
         }
 
         await using ProgramStream? program = await place.ConnectHereAsync(port, exchange.Aborted);
         if (program is null)
         {
             throw new RequestRefusedException(
-                StatusCodes.Status409Conflict, "the program doesn't have to run on this machine");
+                StatusCodes.Status409Conflict,
+                "the program doesn't have to run on this machine"
+            );
         }
 
         exchange.Response.Headers.Upgrade = MachineDialer.Protocol;

@@ -26,14 +26,17 @@ internal sealed class ForwardedRequest(TrustedProxies proxies) : HttpTransformer
 
     private static readonly string[] Usual = [For, Proto, Host];
 
-    private static readonly UriCreationOptions RawUriOptions =
-        new() { DangerousDisablePathAndQueryCanonicalization = true };
+    private static readonly UriCreationOptions RawUriOptions = new()
+    {
+        DangerousDisablePathAndQueryCanonicalization = true,
+    };
 
     public override async ValueTask TransformRequestAsync(
         HttpContext httpContext,
         HttpRequestMessage proxyRequest,
         string destinationPrefix,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
     {
         IPAddress? caller = Unmap(httpContext.Connection.RemoteIpAddress);
         bool isProxy = proxies.Contains(caller);
@@ -80,7 +83,9 @@ internal sealed class ForwardedRequest(TrustedProxies proxies) : HttpTransformer
         // precedence over the others.
         headers.Remove(Standard);
         headers[For] = string.Join(
-            ", ", headers[For].Append(caller?.ToString()).Where(static each => !string.IsNullOrEmpty(each)));
+            ", ",
+            headers[For].Append(caller?.ToString()).Where(static each => !string.IsNullOrEmpty(each))
+        );
         headers.TryAdd(Proto, request.Scheme);
         if (request.Host.HasValue)
         {

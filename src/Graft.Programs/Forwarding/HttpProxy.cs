@@ -47,27 +47,30 @@ internal sealed class HttpProxy : IAsyncDisposable
     private readonly WebApplication _web;
     private readonly IHttpForwarder _forwarder;
 
-    internal HttpProxy(
-        ListenRule rule, TrustedProxies proxies, IAppLocator place, ProxyLog log, TimeProvider time)
+    internal HttpProxy(ListenRule rule, TrustedProxies proxies, IAppLocator place, ProxyLog log, TimeProvider time)
     {
         (_rule, _proxies, _place, _log, _time) = (rule, proxies, place, log, time);
         _transformer = new ForwardedRequest(proxies);
-        _program = new HttpMessageInvoker(new ProgramRequests(new SocketsHttpHandler
-        {
-            ConnectCallback = (_, cancellation) => ConnectAsync(cancellation),
-            ConnectTimeout = Timeout.InfiniteTimeSpan,
-            PooledConnectionIdleTimeout = IdleMax,
-            MaxResponseHeadersLength = HeadKilobytesMax,
-            AllowAutoRedirect = false,
-            AutomaticDecompression = DecompressionMethods.None,
-            UseCookies = false,
-            UseProxy = false,
-            ActivityHeadersPropagator = null,
+        _program = new HttpMessageInvoker(
+            new ProgramRequests(
+                new SocketsHttpHandler
+                {
+                    ConnectCallback = (_, cancellation) => ConnectAsync(cancellation),
+                    ConnectTimeout = Timeout.InfiniteTimeSpan,
+                    PooledConnectionIdleTimeout = IdleMax,
+                    MaxResponseHeadersLength = HeadKilobytesMax,
+                    AllowAutoRedirect = false,
+                    AutomaticDecompression = DecompressionMethods.None,
+                    UseCookies = false,
+                    UseProxy = false,
+                    ActivityHeadersPropagator = null,
 
-            // Latin-1 preserves every header byte, whatever encoding the application uses.
-            RequestHeaderEncodingSelector = static (_, _) => Encoding.Latin1,
-            ResponseHeaderEncodingSelector = static (_, _) => Encoding.Latin1,
-        }));
+                    // Latin-1 preserves every header byte, whatever encoding the application uses.
+                    RequestHeaderEncodingSelector = static (_, _) => Encoding.Latin1,
+                    ResponseHeaderEncodingSelector = static (_, _) => Encoding.Latin1,
+                }
+            )
+        );
         _web = Build();
         _forwarder = _web.Services.GetRequiredService<IHttpForwarder>();
     }
@@ -90,24 +93,30 @@ internal sealed class HttpProxy : IAsyncDisposable
         builder.Services.RemoveAll<IHostLifetime>();
         builder.Services.AddSingleton<IHostLifetime, QuietLifetime>();
         builder.Services.AddHttpForwarder();
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
-        {
-            kestrel.AddServerHeader = false;
-            kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
-            kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
-            KestrelServerLimits limits = kestrel.Limits;
-            (limits.MaxRequestBodySize, limits.MinRequestBodyDataRate, limits.MinResponseDataRate) = (null, null, null);
-            (limits.MaxRequestLineSize, limits.MaxRequestHeadersTotalSize) = (HeadBytesMax, HeadBytesMax);
-            limits.MaxRequestHeaderCount = HeadersMax;
-            if (_rule.Address is { } address)
+        builder
+            .WebHost.UseKestrelCore()
+            .ConfigureKestrel(kestrel =>
             {
-                kestrel.Listen(address, _rule.Port, static listen => listen.Protocols = HttpProtocols.Http1);
-            }
-            else
-            {
-                kestrel.ListenAnyIP(_rule.Port, static listen => listen.Protocols = HttpProtocols.Http1);
-            }
-        });
+                kestrel.AddServerHeader = false;
+                kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
+                kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
+                KestrelServerLimits limits = kestrel.Limits;
+                (limits.MaxRequestBodySize, limits.MinRequestBodyDataRate, limits.MinResponseDataRate) = (
+                    null,
+                    null,
+                    null
+                );
+                (limits.MaxRequestLineSize, limits.MaxRequestHeadersTotalSize) = (HeadBytesMax, HeadBytesMax);
+                limits.MaxRequestHeaderCount = HeadersMax;
+                if (_rule.Address is { } address)
+                {
+                    kestrel.Listen(address, _rule.Port, static listen => listen.Protocols = HttpProtocols.Http1);
+                }
+                else
+                {
+                    kestrel.ListenAnyIP(_rule.Port, static listen => listen.Protocols = HttpProtocols.Http1);
+                }
+            });
         WebApplication web = builder.Build();
         web.Run(ServeAsync);
         return web;
@@ -117,16 +126,27 @@ internal sealed class HttpProxy : IAsyncDisposable
     {
         // Check the application's location first, because a pooled connection may lead to where it ran a moment ago.
         _place.Refresh();
-        if (ForwardedRequest.HasForwardedProto(context.Request)
-            && !_proxies.Contains(context.Connection.RemoteIpAddress))
+        if (
+            ForwardedRequest.HasForwardedProto(context.Request)
+            && !_proxies.Contains(context.Connection.RemoteIpAddress)
+        )
         {
             _log.UntrustedProxy(ForwardedRequest.Unmap(context.Connection.RemoteIpAddress)!);
         }
 
         ForwarderError error = await _forwarder.SendAsync(
-            context, ForwardedRequest.Prefix, _program, Config, _transformer, context.RequestAborted);
-        if (error == ForwarderError.None || context.Response.HasStarted
-            || context.RequestAborted.IsCancellationRequested)
+            context,
+            ForwardedRequest.Prefix,
+            _program,
+            Config,
+            _transformer,
+            context.RequestAborted
+        );
+        if (
+            error == ForwarderError.None
+            || context.Response.HasStarted
+            || context.RequestAborted.IsCancellationRequested
+        )
         {
             return;
         }

@@ -31,29 +31,36 @@ internal sealed record ListenRule(IPAddress? Address, int Port, int ProgramPort)
         return new ListenRule(
             host.Length == 0 ? null : ParseHost(text, host),
             ParsePort(text, text[(colon + 1)..equals], min: 0),
-            ParsePort(text, text[(equals + 1)..], min: 1));
+            ParsePort(text, text[(equals + 1)..], min: 1)
+        );
     }
 
-    public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{(Address is null ? "" : new IPEndPoint(Address, 0).ToString()[..^2])}:{Port}={ProgramPort}");
+    public override string ToString() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{(Address is null ? "" : new IPEndPoint(Address, 0).ToString()[..^2])}:{Port}={ProgramPort}"
+        );
 
     // An IPv6 address contains colons, so it must be in brackets.
     private static IPAddress ParseHost(string text, string host)
     {
         bool isBracketed = host is ['[', .., ']'];
-        return IPAddress.TryParse(isBracketed ? host[1..^1] : host, out IPAddress? address)
+        return
+            IPAddress.TryParse(isBracketed ? host[1..^1] : host, out IPAddress? address)
             && isBracketed == host.Contains(':', StringComparison.Ordinal)
             ? address
             : throw new FormatException(
                 $"\"{text}\" has the host \"{host}\", and an IP address of this machine was expected, such as "
-                    + "127.0.0.1 or [::1], or nothing for all of them.");
+                    + "127.0.0.1 or [::1], or nothing for all of them."
+            );
     }
 
     private static int ParsePort(string text, string port, int min) =>
         int.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out int number)
-            && number >= min && number <= IPEndPoint.MaxPort
+        && number >= min
+        && number <= IPEndPoint.MaxPort
             ? number
             : throw new FormatException(
-                $"\"{text}\" has the port \"{port}\", and a number from 1 to 65535 was expected.");
+                $"\"{text}\" has the port \"{port}\", and a number from 1 to 65535 was expected."
+            );
 }

@@ -23,23 +23,24 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
     private static readonly HttpRequestOptionsKey<NodeAddress> Place = new("place");
 
     // Connections are pooled, so the one that fetched the nonce is reused for the tunnel.
-    private readonly HttpMessageInvoker _http = new(new SocketsHttpHandler
-    {
-        ConnectCallback = (context, cancellation) => OpenAsync(network, context, cancellation),
-        ConnectTimeout = ReachMax,
-        AllowAutoRedirect = false,
-        UseCookies = false,
-        UseProxy = false,
-        ActivityHeadersPropagator = null,
-    });
+    private readonly HttpMessageInvoker _http = new(
+        new SocketsHttpHandler
+        {
+            ConnectCallback = (context, cancellation) => OpenAsync(network, context, cancellation),
+            ConnectTimeout = ReachMax,
+            AllowAutoRedirect = false,
+            UseCookies = false,
+            UseProxy = false,
+            ActivityHeadersPropagator = null,
+        }
+    );
 
     /// <summary>Connects to a port of the application, waiting if it is still starting on that machine.</summary>
     /// <returns>Null if the application is not supposed to run there.</returns>
     /// <exception cref="IOException">
     /// The node is unreachable or refused the request. The message gives the reason.
     /// </exception>
-    internal async ValueTask<ProgramStream?> ConnectAsync(
-        NodeAddress node, int port, CancellationToken cancellation)
+    internal async ValueTask<ProgramStream?> ConnectAsync(NodeAddress node, int port, CancellationToken cancellation)
     {
         string target = string.Create(CultureInfo.InvariantCulture, $"{Path}?port={port}");
         try
@@ -57,16 +58,20 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
 
             using (response)
             {
-                return response.StatusCode == HttpStatusCode.Conflict ? null
+                return response.StatusCode == HttpStatusCode.Conflict
+                    ? null
                     : throw new IOException(
                         $"The node at {node} doesn't connect to the program: "
-                            + await ExplainAsync(response, cancellation));
+                            + await ExplainAsync(response, cancellation)
+                    );
             }
         }
         catch (HttpRequestException unreached)
         {
             throw new IOException(
-                $"The node at {node} can't be reached: {(unreached.InnerException ?? unreached).Message}", unreached);
+                $"The node at {node} can't be reached: {(unreached.InnerException ?? unreached).Message}",
+                unreached
+            );
         }
         catch (Exception other) when (other is JsonException or KeyNotFoundException or FormatException)
         {
@@ -95,7 +100,10 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
     }
 
     private static async ValueTask<Stream> OpenAsync(
-        INetwork network, SocketsHttpConnectionContext context, CancellationToken cancellation)
+        INetwork network,
+        SocketsHttpConnectionContext context,
+        CancellationToken cancellation
+    )
     {
         context.InitialRequestMessage.Options.TryGetValue(Place, out NodeAddress address);
         return new ConnectionStream(await network.ConnectAsync(address, cancellation));
@@ -109,7 +117,10 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
 
     // Sends a proof bound to this request instead of the secret.
     private async Task<AuthenticationHeaderValue?> ProveAsync(
-        NodeAddress node, string target, CancellationToken cancellation)
+        NodeAddress node,
+        string target,
+        CancellationToken cancellation
+    )
     {
         if (secret() is not { } credential)
         {
@@ -133,6 +144,8 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
                 asked.GetProperty("salt").GetBytesFromBase64(),
                 asked.GetProperty("iterations").GetInt32(),
                 HttpMethod.Get.Method,
-                target));
+                target
+            )
+        );
     }
 }

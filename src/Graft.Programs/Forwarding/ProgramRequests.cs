@@ -7,7 +7,9 @@ namespace Graft.Programs;
 internal sealed class ProgramRequests(HttpMessageHandler inner) : DelegatingHandler(inner)
 {
     protected override Task<HttpResponseMessage> SendAsync(
-        HttpRequestMessage request, CancellationToken cancellationToken)
+        HttpRequestMessage request,
+        CancellationToken cancellationToken
+    )
     {
         if (request.Content is { Headers.ContentLength: null } streamed)
         {

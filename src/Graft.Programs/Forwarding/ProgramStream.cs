@@ -41,14 +41,17 @@ internal sealed class ProgramStream(Stream bytes, Func<ValueTask> end) : Sequent
         int count = await bytes.ReadAsync(buffer, cancellationToken);
         ThrowIfCut();
         _hasAnswered |= count > 0;
-        return _hasAnswered || !MustRespond || buffer.Length == 0 ? count
+        return _hasAnswered || !MustRespond || buffer.Length == 0
+            ? count
             : throw new IOException("The program has ended the connection without an answer.");
     }
 
     // Ignores write errors. An application that rejects an upload responds early and closes the connection, and its
     // response can still be read. If it has crashed instead, the next read fails.
     public override async ValueTask WriteAsync(
-        ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        ReadOnlyMemory<byte> buffer,
+        CancellationToken cancellationToken = default
+    )
     {
         ThrowIfCut();
         try

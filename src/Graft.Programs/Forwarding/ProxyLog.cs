@@ -34,7 +34,8 @@ internal sealed partial class ProxyLog(ILogger? logger, ListenRule rule, TimePro
             Events.Ignores(
                 logger,
                 $"{caller} sends X-Forwarded-Proto to {rule}, and isn't believed. If that's your proxy, add "
-                    + $"--trust-proxy {caller}.");
+                    + $"--trust-proxy {caller}."
+            );
         }
     }
 
@@ -65,8 +66,10 @@ internal sealed partial class ProxyLog(ILogger? logger, ListenRule rule, TimePro
                 return null;
             }
 
-            string others = _omitted == 0 ? ""
-                : string.Create(CultureInfo.InvariantCulture, $" {_omitted} such lines were left out before.");
+            string others =
+                _omitted == 0
+                    ? ""
+                    : string.Create(CultureInfo.InvariantCulture, $" {_omitted} such lines were left out before.");
             (_lastLogged, _omitted) = (time.GetTimestamp(), 0);
             return others;
         }

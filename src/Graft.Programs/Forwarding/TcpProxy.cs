@@ -60,7 +60,8 @@ internal sealed class TcpProxy : IAsyncDisposable
         string family = from.AddressFamily == AddressFamily.InterNetwork ? "TCP4" : "TCP6";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"PROXY {family} {WithoutScope(from)} {WithoutScope(to)} {caller.Port} {called.Port}\r\n");
+            $"PROXY {family} {WithoutScope(from)} {WithoutScope(to)} {caller.Port} {called.Port}\r\n"
+        );
     }
 
     // The PROXY protocol cannot carry an IPv6 scope id.
@@ -124,12 +125,13 @@ internal sealed class TcpProxy : IAsyncDisposable
 
             // Keep-alive detects clients whose machine disappears without closing the connection.
             accepted.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            await using ProgramStream program =
-                await AppProxy.ConnectAsync(_place, _rule.ProgramPort, _time, _ended);
+            await using ProgramStream program = await AppProxy.ConnectAsync(_place, _rule.ProgramPort, _time, _ended);
             if (_sendsProxyHeader)
             {
-                string who =
-                    BuildProxyHeader((IPEndPoint)accepted.RemoteEndPoint!, (IPEndPoint)accepted.LocalEndPoint!);
+                string who = BuildProxyHeader(
+                    (IPEndPoint)accepted.RemoteEndPoint!,
+                    (IPEndPoint)accepted.LocalEndPoint!
+                );
                 await program.WriteAsync(Encoding.ASCII.GetBytes(who), _ended);
             }
 

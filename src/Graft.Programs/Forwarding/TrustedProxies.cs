@@ -38,33 +38,45 @@ internal sealed class TrustedProxies
         int bits = slash < 0 ? most : ParseBits(text, text[(slash + 1)..], most);
 
         // Clients with IPv4-mapped addresses are compared as IPv4, so normalize the rule in the same way.
-        (address, bits) = address.IsIPv4MappedToIPv6 && bits >= MappedBits
-            ? (address.MapToIPv4(), bits - MappedBits)
-            : (address, bits);
+        (address, bits) =
+            address.IsIPv4MappedToIPv6 && bits >= MappedBits
+                ? (address.MapToIPv4(), bits - MappedBits)
+                : (address, bits);
         IPAddress first = Clear(address, bits);
-        return first.Equals(address) ? new IPNetwork(first, bits) : throw new FormatException(string.Create(
-            CultureInfo.InvariantCulture,
-            $"\"{text}\" is neither one address nor a whole network. Write {address} for the address, or "
-                + $"{first}/{bits} for the network."));
+        return first.Equals(address)
+            ? new IPNetwork(first, bits)
+            : throw new FormatException(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"\"{text}\" is neither one address nor a whole network. Write {address} for the address, or "
+                        + $"{first}/{bits} for the network."
+                )
+            );
     }
 
     private static int ParseBits(string text, string bits, int most) =>
         int.TryParse(bits, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number <= most
             ? number
-            : throw new FormatException(string.Create(
-                CultureInfo.InvariantCulture,
-                $"\"{text}\" has \"{bits}\" behind the slash, and a number from 0 to {most} was expected."));
+            : throw new FormatException(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"\"{text}\" has \"{bits}\" behind the slash, and a number from 0 to {most} was expected."
+                )
+            );
 
     // Require the canonical form, because IPAddress also parses "10.1" as 10.0.0.1 and "010.0.0.1" as 8.0.0.1.
     private static IPAddress ParseAddress(string text, string address) =>
         IPAddress.TryParse(address, out IPAddress? parsed)
-            && (parsed.AddressFamily == AddressFamily.InterNetworkV6
+        && (
+            parsed.AddressFamily == AddressFamily.InterNetworkV6
                 ? !address.AsSpan().ContainsAny('[', '%')
-                : parsed.ToString() == address)
+                : parsed.ToString() == address
+        )
             ? parsed
             : throw new FormatException(
                 $"\"{text}\" came, and the proxy's IP address was expected, such as 10.0.0.9, or its network, such as "
-                    + "10.0.0.0/24 or fd00::/8.");
+                    + "10.0.0.0/24 or fd00::/8."
+            );
 
     private static IPAddress Clear(IPAddress address, int bits)
     {

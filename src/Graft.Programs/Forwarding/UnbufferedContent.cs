@@ -23,8 +23,10 @@ internal sealed class UnbufferedContent : HttpContent
         SerializeToStreamAsync(stream, context, CancellationToken.None);
 
     protected override Task SerializeToStreamAsync(
-        Stream stream, TransportContext? context, CancellationToken cancellationToken) =>
-        _body.CopyToAsync(new Flushed(stream), context, cancellationToken);
+        Stream stream,
+        TransportContext? context,
+        CancellationToken cancellationToken
+    ) => _body.CopyToAsync(new Flushed(stream), context, cancellationToken);
 
     protected override bool TryComputeLength(out long length)
     {
@@ -48,11 +50,13 @@ internal sealed class UnbufferedContent : HttpContent
 
         public override bool CanWrite => true;
 
-        public override ValueTask<int> ReadAsync(
-            Memory<byte> buffer, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            throw new NotSupportedException();
 
         public override async ValueTask WriteAsync(
-            ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+            ReadOnlyMemory<byte> buffer,
+            CancellationToken cancellationToken = default
+        )
         {
             await stream.WriteAsync(buffer, cancellationToken);
             await stream.FlushAsync(cancellationToken);

@@ -12,7 +12,12 @@ namespace Graft.Programs;
 /// <param name="link">Where the decisions go.</param>
 /// <param name="observer">Sees the pages and the outcome of each transaction.</param>
 internal sealed class CommitQueue(
-    PageRun run, string database, int pageSize, SupervisorLink link, ICommitObserver observer)
+    PageRun run,
+    string database,
+    int pageSize,
+    SupervisorLink link,
+    ICommitObserver observer
+)
 {
     // The number of parts of a large commit that may be queued. Each has up to 2 MiB.
     private const int WaitingMax = 2;
@@ -23,7 +28,8 @@ internal sealed class CommitQueue(
             SingleReader = true,
             SingleWriter = true,
             AllowSynchronousContinuations = true,
-        });
+        }
+    );
 
     private PageCommit? _commit;
 
@@ -69,9 +75,7 @@ internal sealed class CommitQueue(
 
         (uint size, uint[] numbers, ReadOnlyMemory<byte> pages) = Read(news.Body);
         PageCommit commit = _commit ??= run.Begin(database, news.Header.Number, pageSize, size);
-        outcome = commit.Reason.Length > 0
-            ? PageOutcome.Refused
-            : await commit.SendAsync(numbers, pages, news.IsYes);
+        outcome = commit.Reason.Length > 0 ? PageOutcome.Refused : await commit.SendAsync(numbers, pages, news.IsYes);
         if (outcome == PageOutcome.RunIsOver)
         {
             return false;

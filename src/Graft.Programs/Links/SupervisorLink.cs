@@ -17,8 +17,8 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
     private Memory<byte> _unread;
 
     // The thread that reads a commit also submits it to the log.
-    private readonly Stream _received =
-        SocketNetwork.TryOpen(socket, static () => true) ?? new NetworkStream(socket, ownsSocket: true);
+    private readonly Stream _received = SocketNetwork.TryOpen(socket, static () => true)
+        ?? new NetworkStream(socket, ownsSocket: true);
 
     public void Dispose() => _received.Dispose();
 
@@ -100,8 +100,7 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
         {
             socket.Poll(Timeout.InfiniteTimeSpan, SelectMode.SelectWrite);
             sent = PassedFiles.Send((int)socket.Handle, bytes, files);
-        }
-        while (sent < 0 && Linux.Error is Linux.TryAgain or Linux.Interrupted);
+        } while (sent < 0 && Linux.Error is Linux.TryAgain or Linux.Interrupted);
         return sent > 0 ? (int)sent : throw new SocketException(Linux.Error);
     }
 

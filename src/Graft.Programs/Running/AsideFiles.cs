@@ -22,7 +22,8 @@ internal sealed class AsideFiles(string home)
     {
         int suffix = Math.Max(
             aside.LastIndexOf(BeforeGraft, StringComparison.Ordinal),
-            aside.LastIndexOf(NotReplicated, StringComparison.Ordinal));
+            aside.LastIndexOf(NotReplicated, StringComparison.Ordinal)
+        );
         string path = suffix < 0 ? aside : aside[..suffix];
         return $"{path} may have contained data that the cluster doesn't have, so it was moved to {aside}. The "
             + "program uses the cluster's database. To replace that database with this file, run this where the "

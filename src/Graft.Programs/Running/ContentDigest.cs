@@ -86,7 +86,11 @@ internal static class ContentDigest
 
     // Collects the hashes of the committed pages. Returns the database size after the last commit, or null without one.
     private static uint? ReadWal(
-        string path, int pageSize, Dictionary<uint, ulong> committed, CancellationToken cancellation)
+        string path,
+        int pageSize,
+        Dictionary<uint, ulong> committed,
+        CancellationToken cancellation
+    )
     {
         const uint Magic = 0x377F0682;
         if (!File.Exists(path))
@@ -147,8 +151,8 @@ internal static class ContentDigest
         }
     }
 
-    private static FileStream Open(string path) => new(
-        path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 1 << 16);
+    private static FileStream Open(string path) =>
+        new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 1 << 16);
 
     private static bool TryFill(FileStream file, Span<byte> to) =>
         file.ReadAtLeast(to, to.Length, throwOnEndOfStream: false) == to.Length;

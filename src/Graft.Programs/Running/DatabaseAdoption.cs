@@ -20,7 +20,8 @@ internal static class DatabaseAdoption
             {
                 throw new IOException(
                     $"{machine.Address} may have the database {database} that the program is to begin with, and "
-                    + "hasn't answered. Start graft run there too.");
+                        + "hasn't answered. Start graft run there too."
+                );
             }
 
             if (!machine.IsOldVersion)
@@ -55,8 +56,9 @@ internal static class DatabaseAdoption
         {
             throw new IOException(
                 $"It waits for {silent.Address}, which may have the new database {database} and hasn't answered. "
-                + $"Start graft run there with --database for {database}. If that machine is lost, remove it with "
-                + "graft member remove.");
+                    + $"Start graft run there with --database for {database}. If that machine is lost, remove it with "
+                    + "graft member remove."
+            );
         }
 
         return newest;
@@ -68,8 +70,9 @@ internal static class DatabaseAdoption
         {
             throw new IOException(
                 $"It waits for {machine.Address}, which may have the new database {database}. "
-                + (machine.IsOldVersion ? "Upgrade Graft there, and restart" : "Restart")
-                + $" graft run on that machine with --database for {database}.");
+                    + (machine.IsOldVersion ? "Upgrade Graft there, and restart" : "Restart")
+                    + $" graft run on that machine with --database for {database}."
+            );
         }
     }
 }

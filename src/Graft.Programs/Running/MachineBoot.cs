@@ -8,7 +8,9 @@ internal readonly record struct MachineBoot(Guid Id, DateTimeOffset Started)
     // See random(4).
     private const string IdPath = "/proc/sys/kernel/random/boot_id";
 
-    internal static MachineBoot Read() => new(
-        File.Exists(IdPath) && Guid.TryParse(File.ReadAllText(IdPath), out Guid id) ? id : Guid.Empty,
-        TimeProvider.System.GetUtcNow() - TimeSpan.FromMilliseconds(Environment.TickCount64));
+    internal static MachineBoot Read() =>
+        new(
+            File.Exists(IdPath) && Guid.TryParse(File.ReadAllText(IdPath), out Guid id) ? id : Guid.Empty,
+            TimeProvider.System.GetUtcNow() - TimeSpan.FromMilliseconds(Environment.TickCount64)
+        );
 }

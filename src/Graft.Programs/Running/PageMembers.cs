@@ -33,7 +33,8 @@ internal static class PageMembers
         {
             throw new IOException(
                 "No other machine has joined, so a commit would be on one disk alone. Start graft run on the other "
-                + "machines that -c names.");
+                    + "machines that -c names."
+            );
         }
 
         int CountVoters() => pages.Members.Members.ToArray().Count(static member => member.Role == MemberRole.Voter);

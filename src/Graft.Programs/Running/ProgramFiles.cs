@@ -40,7 +40,8 @@ internal sealed class ProgramFiles : IDisposable
             {
                 Replicated = () => MarkKnown(database),
             },
-            StringComparer.Ordinal);
+            StringComparer.Ordinal
+        );
     }
 
     /// <summary>Whether this machine has a database file that may be missing from the log.</summary>
@@ -49,8 +50,11 @@ internal sealed class ProgramFiles : IDisposable
     /// <summary>The number of the last run of the program on this machine; 0 if none is recorded.</summary>
     internal long LastRun
     {
-        get => File.Exists(_lastRunPath)
-            && long.TryParse(File.ReadAllText(_lastRunPath), CultureInfo.InvariantCulture, out long run) ? run : 0;
+        get =>
+            File.Exists(_lastRunPath)
+            && long.TryParse(File.ReadAllText(_lastRunPath), CultureInfo.InvariantCulture, out long run)
+                ? run
+                : 0;
         set => File.WriteAllText(_lastRunPath, value.ToString(CultureInfo.InvariantCulture));
     }
 
@@ -71,7 +75,8 @@ internal sealed class ProgramFiles : IDisposable
             string[] changed = [.. _changed.Where(static database => database.Exists).Select(DescribeChanged)];
             return (
                 aside.Length + changed.Length,
-                string.Join('\n', changed.Concat(aside.TakeLast(AsideNotesMax).Select(AsideFiles.Describe))));
+                string.Join('\n', changed.Concat(aside.TakeLast(AsideNotesMax).Select(AsideFiles.Describe)))
+            );
         }
     }
 
@@ -84,7 +89,9 @@ internal sealed class ProgramFiles : IDisposable
         {
             ReplicatedContent content = _contents[database.Name];
             string path = database.RealPath;
-            bool isChanged = database.Exists && content.HasRecord
+            bool isChanged =
+                database.Exists
+                && content.HasRecord
                 && !content.Covers(path, ContentDigest.Compute(path, hashes: null, cancellation));
             lock (_gate)
             {

@@ -19,8 +19,13 @@ namespace Graft.Programs;
 /// <param name="machines">The other ones.</param>
 /// <param name="logger">The node's.</param>
 internal sealed class ProgramHost(
-    ProgramOptions options, GraftNode node, GraftGroup pages, ProgramFiles files, ProgramMachines machines,
-    ILogger logger)
+    ProgramOptions options,
+    GraftNode node,
+    GraftGroup pages,
+    ProgramFiles files,
+    ProgramMachines machines,
+    ILogger logger
+)
 {
     // The restart delay doubles each time, and resets once the application has run for longer than the maximum delay.
     private static readonly TimeSpan PauseMin = TimeSpan.FromSeconds(1);
@@ -51,13 +56,14 @@ internal sealed class ProgramHost(
     internal SupervisedProgram? Running => _running;
 
     /// <summary>Adds this machine's database files to a report.</summary>
-    internal NodeVitals DescribeFiles(NodeVitals vitals) => vitals with
-    {
-        Program = Path.GetFileName(options.Command[0]),
-        HasProgramFile = files.HasOwn,
-        ProgramDatabases = MachineFiles.Format(options.Databases),
-        ProgramLastRun = files.LastRun,
-    };
+    internal NodeVitals DescribeFiles(NodeVitals vitals) =>
+        vitals with
+        {
+            Program = Path.GetFileName(options.Command[0]),
+            HasProgramFile = files.HasOwn,
+            ProgramDatabases = MachineFiles.Format(options.Databases),
+            ProgramLastRun = files.LastRun,
+        };
 
     /// <summary>Runs the application whenever this node is the leader, until stopped.</summary>
     /// <param name="stop">Stops the application and this loop.</param>
@@ -90,8 +96,14 @@ internal sealed class ProgramHost(
             {
                 return;
             }
-            catch (Exception trouble) when (trouble is GraftException or IOException or Storage.DiskException
-                or UnauthorizedAccessException or Win32Exception)
+            catch (Exception trouble)
+                when (trouble
+                        is GraftException
+                            or IOException
+                            or Storage.DiskException
+                            or UnauthorizedAccessException
+                            or Win32Exception
+                )
             {
                 string said = $"The program can't be started on this machine yet. {trouble.Message}";
                 if (StartError != said)
@@ -159,7 +171,7 @@ internal sealed class ProgramHost(
         }
 
         TimeSpan lease = (await pages.StatusAsync()).ElectionTimeout;
-        for (TimeSpan silence; (silence = (await pages.AskSilenceAsync()).Leader) < lease;)
+        for (TimeSpan silence; (silence = (await pages.AskSilenceAsync()).Leader) < lease; )
         {
             await Task.Delay(lease - silence, cancellation);
         }
@@ -180,17 +192,22 @@ internal sealed class ProgramHost(
             await PageMembers.UntilJoinedAsync(pages, options.Machines.Count, cancellation);
         }
 
-        MachineFiles[] all = added.Length + unnamed.Length == 0
-            ? []
-            : await machines.AskAsync(DescribeFiles(new NodeVitals()), isFirstStart, cancellation);
+        MachineFiles[] all =
+            added.Length + unnamed.Length == 0
+                ? []
+                : await machines.AskAsync(DescribeFiles(new NodeVitals()), isFirstStart, cancellation);
         Dictionary<string, MachineFiles?> holders = added.ToDictionary(
             static name => name,
-            name => isFirstStart
-                ? DatabaseAdoption.ChooseAtFirstStart(name, all)
-                : DatabaseAdoption.ChooseLater(name, all, lastRun),
-            StringComparer.Ordinal);
+            name =>
+                isFirstStart
+                    ? DatabaseAdoption.ChooseAtFirstStart(name, all)
+                    : DatabaseAdoption.ChooseLater(name, all, lastRun),
+            StringComparer.Ordinal
+        );
         ProgramDatabase[] toAdopt =
-            [.. options.Databases.Where(database => holders.GetValueOrDefault(database.Name)?.Node == node.Id)];
+        [
+            .. options.Databases.Where(database => holders.GetValueOrDefault(database.Name)?.Node == node.Id),
+        ];
         Array.ForEach(toAdopt, database => TellAdoption(database, all));
         MachineFiles? next = holders.Values.FirstOrDefault(holder => holder is not null && holder.Node != node.Id)
             ?? FindMachineNaming(unnamed, named, all);
@@ -221,15 +238,19 @@ internal sealed class ProgramHost(
     // more, it was removed on purpose.
     private MachineFiles? FindMachineNaming(string[] unnamed, string[] named, MachineFiles[] all)
     {
-        MachineFiles? other = Array.Find(all, machine => pages.Members.IsVoter(machine.Node)
-            && Array.TrueForAll(named, machine.Names) && Array.Exists(unnamed, machine.Names));
+        MachineFiles? other = Array.Find(all, machine =>
+            pages.Members.IsVoter(machine.Node)
+            && Array.TrueForAll(named, machine.Names)
+            && Array.Exists(unnamed, machine.Names)
+        );
         if (other is not null)
         {
             string lacking = string.Join(", ", unnamed.Where(other.Names));
             Log.Warns(
                 logger,
                 $"This machine was started without --database for {lacking}, so the program moves to {other.Address}. "
-                + "Start all machines with the same databases.");
+                    + "Start all machines with the same databases."
+            );
         }
 
         return other;
@@ -243,7 +264,8 @@ internal sealed class ProgramHost(
             Log.Warns(
                 logger,
                 $"{other.Address} has a file {database.Name} too, which isn't used. If it differs, it will be moved "
-                + "aside when the program starts there.");
+                    + "aside when the program starts there."
+            );
         }
     }
 
@@ -256,13 +278,17 @@ internal sealed class ProgramHost(
                 using PageSource source = ((PageStateMachine)machine).OpenSource();
                 catalog = ([.. source.Databases.Select(static database => database.Name)], (long)source.Run);
             },
-            cancellation: cancellation);
+            cancellation: cancellation
+        );
         return catalog;
     }
 
     // Returns whether the log lacks a file, or null if the run is already over.
     private async Task<bool?> MakeFilesAsync(
-        PageRun run, IReadOnlyList<ProgramDatabase> databases, CancellationToken leading)
+        PageRun run,
+        IReadOnlyList<ProgramDatabase> databases,
+        CancellationToken leading
+    )
     {
         using PageSource? source = await _writer.OpenSourceAsync(run, leading);
         return source is null ? null : await Task.Run(() => files.Make(databases, source, leading), leading);
@@ -279,8 +305,18 @@ internal sealed class ProgramHost(
         }
 
         await using SupervisedProgram idle = await SupervisedProgram.StartAsync(
-            options with { Databases = databases, Command = ["true"] }, run, isWhole, pages, Findings,
-            files.ObserverOf, logger);
+            options with
+            {
+                Databases = databases,
+                Command = ["true"],
+            },
+            run,
+            isWhole,
+            pages,
+            Findings,
+            files.ObserverOf,
+            logger
+        );
         await idle.RunAsync(leading, stop);
         using var patience = new CancellationTokenSource(EndRunTimeout);
         await run.EndAsync(patience.Token);
@@ -299,14 +335,22 @@ internal sealed class ProgramHost(
         Log.Starts(logger, run.Number);
         using var moved = CancellationTokenSource.CreateLinkedTokenSource(stop);
         await using SupervisedProgram program = await SupervisedProgram.StartAsync(
-            options, run, isWhole, pages, Findings, files.ObserverOf, logger);
+            options,
+            run,
+            isWhole,
+            pages,
+            Findings,
+            files.ObserverOf,
+            logger
+        );
         program.Over = () => SetRunning(null);
         SetRunning(program);
         try
         {
             Task watching = WatchLeaderAsync(moved);
             int? exitCode = await program.RunAsync(leading, moved.Token);
-            string why = leading.IsCancellationRequested ? "This machine doesn't lead any more."
+            string why =
+                leading.IsCancellationRequested ? "This machine doesn't lead any more."
                 : stop.IsCancellationRequested ? "This machine stops."
                 : moved.IsCancellationRequested ? "Another machine leads."
                 : "It's started again.";
@@ -356,6 +400,5 @@ internal sealed class ProgramHost(
     }
 
     // A node started with graft start cannot run the application and is not a voter in the page group.
-    private bool IsLedElsewhere() =>
-        _main.Leader is { } leader && leader != node.Id && pages.Members.IsVoter(leader);
+    private bool IsLedElsewhere() => _main.Leader is { } leader && leader != node.Id && pages.Members.IsVoter(leader);
 }

@@ -9,7 +9,11 @@ namespace Graft.Programs;
 /// <param name="self">Where others reach it.</param>
 /// <param name="listed">The addresses that were typed, this node's among them.</param>
 internal sealed class ProgramMachines(
-    GraftNode node, GraftGroup pages, NodeAddress self, IReadOnlyList<NodeAddress> listed)
+    GraftNode node,
+    GraftGroup pages,
+    NodeAddress self,
+    IReadOnlyList<NodeAddress> listed
+)
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
 
@@ -21,13 +25,17 @@ internal sealed class ProgramMachines(
     /// <param name="cancellation">Gives up.</param>
     internal async Task<MachineFiles[]> AskAsync(NodeVitals own, bool isFirstStart, CancellationToken cancellation)
     {
-        IReadOnlyList<MemberReport> reports =
-            await node.AskMembersAsync(GraftNode.DefaultGroup, QueryTimeout, cancellation);
+        IReadOnlyList<MemberReport> reports = await node.AskMembersAsync(
+            GraftNode.DefaultGroup,
+            QueryTimeout,
+            cancellation
+        );
         GroupStatus status = await node.Group().StatusAsync();
         MachineFiles[] members =
         [
             new MachineFiles(self.ToString(), node.Id, own),
-            .. reports.Where(report => report.Node != node.Id)
+            .. reports
+                .Where(report => report.Node != node.Id)
                 .Select(report => new MachineFiles(AddressOf(report.Node), report.Node, report.Vitals)),
         ];
         List<string> order = [.. listed.Select(static address => address.ToString())];
@@ -36,8 +44,10 @@ internal sealed class ProgramMachines(
             // An address can belong to a lost member and to its replacement.
             return
             [
-                .. order.Select(address => members.Where(member => member.Address == address)
-                    .MaxBy(static member => member.HasAnswered) ?? new MachineFiles(address, default, null)),
+                .. order.Select(address =>
+                    members.Where(member => member.Address == address).MaxBy(static member => member.HasAnswered)
+                    ?? new MachineFiles(address, default, null)
+                ),
             ];
         }
 
@@ -52,6 +62,8 @@ internal sealed class ProgramMachines(
 
         string AddressOf(NodeId member) =>
             status.Peers.FirstOrDefault(peer => peer.Node == member) is { } peer
-            && (peer.Link?.Address ?? peer.Address) is { } address ? address.ToString() : member.ToString();
+            && (peer.Link?.Address ?? peer.Address) is { } address
+                ? address.ToString()
+                : member.ToString();
     }
 }

@@ -179,7 +179,8 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
         byte[] page = new byte[_pageSize];
         return _lastCommit.TrueForAll(each =>
             RandomAccess.Read(file, page, (each.Number - 1L) * _pageSize) == _pageSize
-            && ContentDigest.HashPage(each.Number, page) == _hashes[(int)each.Number - 1]);
+            && ContentDigest.HashPage(each.Number, page) == _hashes[(int)each.Number - 1]
+        );
     }
 
     private void Write(Guid bootOfRun)

@@ -37,8 +37,12 @@ internal sealed class SupervisedProgram : IAsyncDisposable
     private long _leasedUntil;
 
     private SupervisedProgram(
-        ProgramOptions options, PageRun run, GraftGroup group, FileWarnings findings, ILogger logger) =>
-        (_options, _run, _group, _findings, _logger) = (options, run, group, findings, logger);
+        ProgramOptions options,
+        PageRun run,
+        GraftGroup group,
+        FileWarnings findings,
+        ILogger logger
+    ) => (_options, _run, _group, _findings, _logger) = (options, run, group, findings, logger);
 
     /// <summary>Returns the observer for the commits of the database with this name.</summary>
     internal required Func<string, ICommitObserver> ObserverOf { get; init; }
@@ -58,8 +62,14 @@ internal sealed class SupervisedProgram : IAsyncDisposable
     /// <param name="logger">The node's.</param>
     /// <exception cref="IOException">It can't be started.</exception>
     internal static async Task<SupervisedProgram> StartAsync(
-        ProgramOptions options, PageRun run, bool isWhole, GraftGroup group, FileWarnings findings,
-        Func<string, ICommitObserver> observerOf, ILogger logger)
+        ProgramOptions options,
+        PageRun run,
+        bool isWhole,
+        GraftGroup group,
+        FileWarnings findings,
+        Func<string, ICommitObserver> observerOf,
+        ILogger logger
+    )
     {
         var program = new SupervisedProgram(options, run, group, findings, logger) { ObserverOf = observerOf };
         try
@@ -139,9 +149,16 @@ internal sealed class SupervisedProgram : IAsyncDisposable
             listener.Listen();
             string[] arguments =
             [
-                .. _options.Supervisor.Skip(1), "--node", path, "--run", $"{_run.Number}", "--home", _options.Home,
+                .. _options.Supervisor.Skip(1),
+                "--node",
+                path,
+                "--run",
+                $"{_run.Number}",
+                "--home",
+                _options.Home,
                 .. isWhole ? (string[])["--whole"] : [],
-                .. _options.Databases.SelectMany(database => (string[])["--database", database.Path]), "--",
+                .. _options.Databases.SelectMany(database => (string[])["--database", database.Path]),
+                "--",
                 .. _options.Command,
             ];
             var start = new ProcessStartInfo(_options.Supervisor[0], arguments) { UseShellExecute = false };
@@ -159,7 +176,9 @@ internal sealed class SupervisedProgram : IAsyncDisposable
         catch (OperationCanceledException late)
         {
             throw new IOException(
-                $"The supervisor of the program didn't answer within {ConnectMax.TotalSeconds} s.", late);
+                $"The supervisor of the program didn't answer within {ConnectMax.TotalSeconds} s.",
+                late
+            );
         }
         finally
         {
@@ -195,8 +214,7 @@ internal sealed class SupervisedProgram : IAsyncDisposable
                         exitCode = (int)news.Header.Number;
                         break;
                     case SupervisorMessage.Log:
-                        Microsoft.Extensions.Logging.LogLevel level =
-                            LevelOf((SupervisorLogLevel)news.Header.Number);
+                        Microsoft.Extensions.Logging.LogLevel level = LevelOf((SupervisorLogLevel)news.Header.Number);
                         string line = news.Text;
                         Log.Supervisor(_logger, level, line);
                         break;
@@ -293,9 +311,7 @@ internal sealed class SupervisedProgram : IAsyncDisposable
         while (!_ended.IsCancellationRequested)
         {
             long until = Volatile.Read(ref _leasedUntil);
-            TimeSpan left = until == 0
-                ? EndMax
-                : Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), until) + EndMax;
+            TimeSpan left = until == 0 ? EndMax : Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), until) + EndMax;
             if (left > TimeSpan.Zero)
             {
                 await Task.Delay(left, _ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -322,10 +338,11 @@ internal sealed class SupervisedProgram : IAsyncDisposable
         return (promised < own ? promised : own) * LeaseShare;
     }
 
-    private static Microsoft.Extensions.Logging.LogLevel LevelOf(SupervisorLogLevel level) => level switch
-    {
-        SupervisorLogLevel.Error => Microsoft.Extensions.Logging.LogLevel.Error,
-        SupervisorLogLevel.Warning => Microsoft.Extensions.Logging.LogLevel.Warning,
-        _ => Microsoft.Extensions.Logging.LogLevel.Information,
-    };
+    private static Microsoft.Extensions.Logging.LogLevel LevelOf(SupervisorLogLevel level) =>
+        level switch
+        {
+            SupervisorLogLevel.Error => Microsoft.Extensions.Logging.LogLevel.Error,
+            SupervisorLogLevel.Warning => Microsoft.Extensions.Logging.LogLevel.Warning,
+            _ => Microsoft.Extensions.Logging.LogLevel.Information,
+        };
 }

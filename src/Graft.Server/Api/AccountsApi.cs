@@ -22,16 +22,26 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
     internal async Task ListUsersAsync(RequestContext exchange)
     {
         AccountList list = await ReadAsync(exchange);
-        await RespondAsync(exchange, new JsonObject
-        {
-            ["users"] = new JsonArray([.. list.Accounts.Values.Select(account => (JsonNode)new JsonObject
+        await RespondAsync(
+            exchange,
+            new JsonObject
             {
-                ["name"] = account.Name,
-                ["has_password"] = account.Password is not null,
-                ["tokens"] = list.Tokens.Values.Count(token => token.User == account.Name),
-                ["permissions"] = new JsonArray([.. account.Rights.Names.Select(static name => (JsonNode)name)]),
-            })]),
-        });
+                ["users"] = new JsonArray([
+                    .. list.Accounts.Values.Select(account =>
+                        (JsonNode)
+                            new JsonObject
+                            {
+                                ["name"] = account.Name,
+                                ["has_password"] = account.Password is not null,
+                                ["tokens"] = list.Tokens.Values.Count(token => token.User == account.Name),
+                                ["permissions"] = new JsonArray([
+                                    .. account.Rights.Names.Select(static name => (JsonNode)name),
+                                ]),
+                            }
+                    ),
+                ]),
+            }
+        );
     }
 
     /// <summary>
@@ -52,18 +62,28 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
                     password = TextOf(member);
                     break;
                 case "permissions" when member.Value.ValueKind == JsonValueKind.Array:
-                    rights = member.Value.EnumerateArray().Aggregate(AccountRights.None, static (so, each) => With(so, each));
+                    rights = member
+                        .Value.EnumerateArray()
+                        .Aggregate(AccountRights.None, static (so, each) => With(so, each));
                     break;
                 default:
-                    throw new RequestRefusedException($"{member.Name} isn't known so; there are name, password and permissions, which is an array");
+                    throw new RequestRefusedException(
+                        $"{member.Name} isn't known so; there are name, password and permissions, which is an array"
+                    );
             }
         }
 
         // In Basic authentication a colon terminates the username.
-        if (string.IsNullOrEmpty(name) || name.Contains(':', StringComparison.Ordinal) || name.Any(char.IsControl) || Encoding.UTF8.GetByteCount(name) > Account.NameBytesMax)
+        if (
+            string.IsNullOrEmpty(name)
+            || name.Contains(':', StringComparison.Ordinal)
+            || name.Any(char.IsControl)
+            || Encoding.UTF8.GetByteCount(name) > Account.NameBytesMax
+        )
         {
             throw new RequestRefusedException(
-                $"a name has 1 to {Account.NameBytesMax} bytes, no colon and no line break");
+                $"a name has 1 to {Account.NameBytesMax} bytes, no colon and no line break"
+            );
         }
 
         if (password is { Length: < PasswordLengthMin })
@@ -73,28 +93,44 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
 
         Verifier? verifier = password is null ? null : Verifier.OfPassword(password);
         await ChangeAsync(exchange, list => new AccountChange.Put(
-            list.Revision, name, rights ?? list.Accounts.GetValueOrDefault(name)?.Rights ?? AccountRights.None, verifier));
+            list.Revision,
+            name,
+            rights ?? list.Accounts.GetValueOrDefault(name)?.Rights ?? AccountRights.None,
+            verifier
+        ));
     }
 
     internal Task RemoveUserAsync(RequestContext exchange)
     {
         string name = RequireParameter(exchange, "name");
-        return ChangeAsync(exchange, list => list.Accounts.ContainsKey(name) ? new AccountChange.Remove(list.Revision, name) : throw NotFound($"there is no user {name}"));
+        return ChangeAsync(exchange, list =>
+            list.Accounts.ContainsKey(name)
+                ? new AccountChange.Remove(list.Revision, name)
+                : throw NotFound($"there is no user {name}")
+        );
     }
 
     internal async Task ListTokensAsync(RequestContext exchange)
     {
         AccountList list = await ReadAsync(exchange);
-        await RespondAsync(exchange, new JsonObject
-        {
-            ["tokens"] = new JsonArray([.. list.Tokens.Values.Select(static token => (JsonNode)new JsonObject
+        await RespondAsync(
+            exchange,
+            new JsonObject
             {
-                ["id"] = token.Id,
-                ["user"] = token.User,
-                ["note"] = token.Note,
-                ["expires"] = TextOf(token.Expires),
-            })]),
-        });
+                ["tokens"] = new JsonArray([
+                    .. list.Tokens.Values.Select(static token =>
+                        (JsonNode)
+                            new JsonObject
+                            {
+                                ["id"] = token.Id,
+                                ["user"] = token.User,
+                                ["note"] = token.Note,
+                                ["expires"] = TextOf(token.Expires),
+                            }
+                    ),
+                ]),
+            }
+        );
     }
 
     /// <summary>
@@ -115,8 +151,12 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
                     break;
                 case "lifetime":
                     string text = TextOf(member);
-                    lifetime = text == "never" ? null
-                        : GoDuration.TryParse(text, out TimeSpan some) && some > TimeSpan.Zero && some < TimeSpan.FromDays(36500) ? some
+                    lifetime =
+                        text == "never" ? null
+                        : GoDuration.TryParse(text, out TimeSpan some)
+                        && some > TimeSpan.Zero
+                        && some < TimeSpan.FromDays(36500)
+                            ? some
                         : throw new RequestRefusedException("lifetime is a duration such as 720h, or never");
                     break;
                 default:
@@ -128,16 +168,27 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
         DateTimeOffset? expires = time.GetUtcNow() + lifetime;
         await ChangeAsync(
             exchange,
-            list => user is not null && list.Accounts.ContainsKey(user)
-                ? new AccountChange.AddToken(list.Revision, new AccountToken(id, user, note, expires, verifier))
-                : throw NotFound($"there is no user {user}"),
-            new JsonObject { ["id"] = id, ["token"] = token, ["expires"] = TextOf(expires) });
+            list =>
+                user is not null && list.Accounts.ContainsKey(user)
+                    ? new AccountChange.AddToken(list.Revision, new AccountToken(id, user, note, expires, verifier))
+                    : throw NotFound($"there is no user {user}"),
+            new JsonObject
+            {
+                ["id"] = id,
+                ["token"] = token,
+                ["expires"] = TextOf(expires),
+            }
+        );
     }
 
     internal Task RevokeTokenAsync(RequestContext exchange)
     {
         string id = RequireParameter(exchange, "id");
-        return ChangeAsync(exchange, list => list.Tokens.ContainsKey(id) ? new AccountChange.RevokeToken(list.Revision, id) : throw NotFound($"there is no token {id}"));
+        return ChangeAsync(exchange, list =>
+            list.Tokens.ContainsKey(id)
+                ? new AccountChange.RevokeToken(list.Revision, id)
+                : throw NotFound($"there is no token {id}")
+        );
     }
 
     private ValueTask<AccountList> ReadAsync(RequestContext exchange) =>
@@ -145,7 +196,11 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
 
     // A change applies only to the account list revision it was built from. After a concurrent change, reread the list
     // and retry.
-    private async Task ChangeAsync(RequestContext exchange, Func<AccountList, AccountChange> make, JsonObject? answer = null)
+    private async Task ChangeAsync(
+        RequestContext exchange,
+        Func<AccountList, AccountChange> make,
+        JsonObject? answer = null
+    )
     {
         if (cluster.Options.SecretFile is null)
         {
@@ -158,7 +213,10 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
             ReadOnlyMemory<byte> command = SqlWire.Encode(make(list));
             command = database.Machine?.WithSender(command, exchange.Caller.Sender) ?? command;
             WriteResult written = await cluster.Group.WriteAsync(
-                command, new WriteOptions { Timeout = exchange.Timeout }, exchange.Aborted);
+                command,
+                new WriteOptions { Timeout = exchange.Timeout },
+                exchange.Aborted
+            );
             if (SqlWire.DecodeAnswer(written.Answer).Refusal is not { } refusal)
             {
                 answer ??= [];
@@ -181,21 +239,28 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
 
     private static async Task<JsonElement> ReadBodyAsync(RequestContext exchange) =>
         JsonTree.ReadObject(await exchange.ReadBodyAsync())
-            ?? throw new RequestRefusedException("the body is no object of JSON");
+        ?? throw new RequestRefusedException("the body is no object of JSON");
 
     private static string RequireParameter(RequestContext exchange, string parameter) =>
-        exchange.Parameters.Find(parameter) is { Length: > 0 } value ? value : throw new RequestRefusedException($"say which one: ?{parameter}=…");
+        exchange.Parameters.Find(parameter) is { Length: > 0 } value
+            ? value
+            : throw new RequestRefusedException($"say which one: ?{parameter}=…");
 
     private static RequestRefusedException NotFound(string what) => new(StatusCodes.Status404NotFound, what);
 
     private static AccountRights With(AccountRights rights, JsonElement permission) =>
         (permission.ValueKind == JsonValueKind.String ? rights.Change(permission.GetString()!, isGranted: true) : null)
-        ?? throw new RequestRefusedException($"there is no permission {permission}; there are admin, read, write, read:TABLE, write:TABLE");
+        ?? throw new RequestRefusedException(
+            $"there is no permission {permission}; there are admin, read, write, read:TABLE, write:TABLE"
+        );
 
     private static string TextOf(JsonProperty member) =>
-        member.Value.ValueKind == JsonValueKind.String ? member.Value.GetString()! : throw new RequestRefusedException($"{member.Name} is a string");
+        member.Value.ValueKind == JsonValueKind.String
+            ? member.Value.GetString()!
+            : throw new RequestRefusedException($"{member.Name} is a string");
 
     private static string? TextOf(DateTimeOffset? time) => time?.ToString("O", CultureInfo.InvariantCulture);
 
-    private static Task RespondAsync(RequestContext exchange, JsonNode answer) => exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
+    private static Task RespondAsync(RequestContext exchange, JsonNode answer) =>
+        exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
 }

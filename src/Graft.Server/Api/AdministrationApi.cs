@@ -10,7 +10,12 @@ namespace Graft.Server;
 /// <summary>
 /// Administration endpoints for cluster status, membership and leadership, and for looking up the outcome of a write.
 /// </summary>
-internal sealed class AdministrationApi(ClusterView cluster, WriteQueue queue, NodeHealthCollector vitals, HttpLogins logins)
+internal sealed class AdministrationApi(
+    ClusterView cluster,
+    WriteQueue queue,
+    NodeHealthCollector vitals,
+    HttpLogins logins
+)
 {
     private static readonly TimeSpan LifetimeMax = TimeSpan.FromDays(365);
 
@@ -70,15 +75,26 @@ internal sealed class AdministrationApi(ClusterView cluster, WriteQueue queue, N
         NodeId? target = IsEmptyBody(body.Span) ? null : await FindNodeAsync(body, "stepdown: ");
         try
         {
-            TransferResult result = await cluster.Group.TransferLeadershipAsync(target, exchange.Timeout, exchange.Aborted);
+            TransferResult result = await cluster.Group.TransferLeadershipAsync(
+                target,
+                exchange.Timeout,
+                exchange.Aborted
+            );
             cluster.SetServedBy(exchange);
             if (result.Outcome != TransferOutcome.Succeeded)
             {
                 throw new RequestRefusedException(StatusCodes.Status500InternalServerError, $"stepdown: {result}");
             }
         }
-        catch (RejectedException refused) when (
-            refused.Reason is not (RejectReason.NoLeader or RejectReason.NoQuorum or RejectReason.TimedOut or RejectReason.Stopping))
+        catch (RejectedException refused)
+            when (refused.Reason
+                    is not (
+                        RejectReason.NoLeader
+                        or RejectReason.NoQuorum
+                        or RejectReason.TimedOut
+                        or RejectReason.Stopping
+                    )
+            )
         {
             throw new RequestRefusedException(StatusCodes.Status500InternalServerError, $"stepdown: {refused.Message}");
         }
@@ -98,8 +114,10 @@ internal sealed class AdministrationApi(ClusterView cluster, WriteQueue queue, N
 
         List<string> lines = ["[+]node ok"];
         GroupStatus status = await cluster.Group.StatusAsync();
-        string? wrong = status.Leader is null ? "[+]leader does not exist"
-            : cluster.Group.InTouch.IsCancellationRequested ? "[+]leader not contactable: it hasn't been heard for an election timeout"
+        string? wrong =
+            status.Leader is null ? "[+]leader does not exist"
+            : cluster.Group.InTouch.IsCancellationRequested
+                ? "[+]leader not contactable: it hasn't been heard for an election timeout"
             : null;
         lines.Add(wrong ?? "[+]leader ok");
         if (wrong is null)
@@ -118,7 +136,10 @@ internal sealed class AdministrationApi(ClusterView cluster, WriteQueue queue, N
             }
         }
 
-        await exchange.RespondAsync(wrong is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, string.Join('\n', lines));
+        await exchange.RespondAsync(
+            wrong is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
+            string.Join('\n', lines)
+        );
     }
 
     /// <summary>
@@ -130,7 +151,8 @@ internal sealed class AdministrationApi(ClusterView cluster, WriteQueue queue, N
         NodeStatus status = await cluster.Node.StatusAsync();
         await exchange.RespondAsync(
             status.Failure is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
-            status.Failure is null ? "ok" : "this node can't go on, and has to be restarted; its log says why");
+            status.Failure is null ? "ok" : "this node can't go on, and has to be restarted; its log says why"
+        );
     }
 
     internal async Task RemoveAsync(RequestContext exchange)
@@ -143,7 +165,11 @@ internal sealed class AdministrationApi(ClusterView cluster, WriteQueue queue, N
         NodeId node = await FindNodeAsync(await exchange.ReadBodyAsync(), "");
         try
         {
-            await cluster.Group.Roster.ChangeAsync(new MembersRequest(MembershipChange.None.Remove(node)), exchange.Timeout, exchange.Aborted);
+            await cluster.Group.Roster.ChangeAsync(
+                new MembersRequest(MembershipChange.None.Remove(node)),
+                exchange.Timeout,
+                exchange.Aborted
+            );
         }
         catch (MembershipRefusedException refused) when (refused.Refusal == MembershipRefusal.NotMember)
         {
@@ -174,12 +200,15 @@ internal sealed class AdministrationApi(ClusterView cluster, WriteQueue queue, N
     internal async Task SnapshotsAsync(RequestContext exchange)
     {
         GroupStatus status = await cluster.Group.StatusAsync();
-        await RespondAsync(exchange, new JsonObject
-        {
-            ["bytes"] = status.SnapshotBytes,
-            ["bytes_behind"] = status.BytesBehindSnapshot,
-            ["under_way"] = status.IsSnapshotUnderWay,
-        });
+        await RespondAsync(
+            exchange,
+            new JsonObject
+            {
+                ["bytes"] = status.SnapshotBytes,
+                ["bytes_behind"] = status.BytesBehindSnapshot,
+                ["under_way"] = status.IsSnapshotUnderWay,
+            }
+        );
     }
 
     internal async Task TakeSnapshotAsync(RequestContext exchange)
@@ -194,18 +223,24 @@ internal sealed class AdministrationApi(ClusterView cluster, WriteQueue queue, N
     internal async Task OpenSessionAsync(RequestContext exchange)
     {
         TimeSpan lifetime = TimeSpan.FromHours(1);
-        if (exchange.Parameters.Find("lifetime") is { } text && (!GoDuration.TryParse(text, out lifetime) || lifetime <= TimeSpan.Zero || lifetime > LifetimeMax))
+        if (
+            exchange.Parameters.Find("lifetime") is { } text
+            && (!GoDuration.TryParse(text, out lifetime) || lifetime <= TimeSpan.Zero || lifetime > LifetimeMax)
+        )
         {
             throw new RequestRefusedException("lifetime is a duration above zero, of at most a year (8760h)");
         }
 
         ulong session = await cluster.Group.OpenSessionAsync(lifetime);
         exchange.Response.StatusCode = StatusCodes.Status201Created;
-        await RespondAsync(exchange, new JsonObject
-        {
-            ["session"] = session.ToString(CultureInfo.InvariantCulture),
-            ["lifetime_seconds"] = lifetime.TotalSeconds,
-        });
+        await RespondAsync(
+            exchange,
+            new JsonObject
+            {
+                ["session"] = session.ToString(CultureInfo.InvariantCulture),
+                ["lifetime_seconds"] = lifetime.TotalSeconds,
+            }
+        );
     }
 
     /// <summary>Resolves a write whose outcome is unknown. The query itself makes the outcome final.</summary>
@@ -252,7 +287,8 @@ internal sealed class AdministrationApi(ClusterView cluster, WriteQueue queue, N
 
     internal Task QueueAsync(RequestContext exchange) => RespondAsync(exchange, _report.OfQueue());
 
-    private static Task RespondAsync(RequestContext exchange, JsonNode answer) => exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
+    private static Task RespondAsync(RequestContext exchange, JsonNode answer) =>
+        exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
 
     private async Task<string?> SyncAsync(RequestContext exchange)
     {
@@ -272,21 +308,27 @@ internal sealed class AdministrationApi(ClusterView cluster, WriteQueue queue, N
     private async Task<NodeId> FindNodeAsync(ReadOnlyMemory<byte> body, string prefix)
     {
         string? id = JsonTree.ReadOnlyText(body, "id");
-        return id is null ? throw new RequestRefusedException("the body is {\"id\":\"<a node's id or address>\"}")
+        return id is null
+            ? throw new RequestRefusedException("the body is {\"id\":\"<a node's id or address>\"}")
             : cluster.Parse(await cluster.Group.StatusAsync(), id)
-            ?? throw new RequestRefusedException(
-                prefix.Length > 0 ? StatusCodes.Status500InternalServerError : StatusCodes.Status400BadRequest,
-                prefix + NoSuchNode);
+                ?? throw new RequestRefusedException(
+                    prefix.Length > 0 ? StatusCodes.Status500InternalServerError : StatusCodes.Status400BadRequest,
+                    prefix + NoSuchNode
+                );
     }
 
     private static WriteId ReadWrite(QueryParameters parameters)
     {
-        const string Wanted = "say entry=<term>.<index>, session=<id>&sequence=<number>, or both, as X-Graft-Write has them";
+        const string Wanted =
+            "say entry=<term>.<index>, session=<id>&sequence=<number>, or both, as X-Graft-Write has them";
         EntryId entry = default;
         if (parameters.Find("entry") is { } text)
         {
             string[] parts = text.Split('.');
-            entry = parts.Length == 2 ? EntryId.Of(ReadNumber(parts[0]), ReadNumber(parts[1])) : throw new RequestRefusedException(Wanted);
+            entry =
+                parts.Length == 2
+                    ? EntryId.Of(ReadNumber(parts[0]), ReadNumber(parts[1]))
+                    : throw new RequestRefusedException(Wanted);
         }
 
         // Don't default a missing sequence number to zero: resolving a write that hasn't arrived yet prevents it from
@@ -296,8 +338,9 @@ internal sealed class AdministrationApi(ClusterView cluster, WriteQueue queue, N
             ? new WriteId(entry, session is null ? 0 : ReadNumber(session), sequence is null ? 0 : ReadNumber(sequence))
             : throw new RequestRefusedException(Wanted);
 
-        static ulong ReadNumber(string text) => ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
-            ? number
-            : throw new RequestRefusedException(Wanted);
+        static ulong ReadNumber(string text) =>
+            ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
+                ? number
+                : throw new RequestRefusedException(Wanted);
     }
 }

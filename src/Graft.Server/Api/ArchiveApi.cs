@@ -28,8 +28,9 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
         };
         try
         {
-            Inventory found =
-                await known.GetInventoryAsync(exchange.Aborted).WaitAsync(exchange.Timeout, exchange.Aborted);
+            Inventory found = await known
+                .GetInventoryAsync(exchange.Aborted)
+                .WaitAsync(exchange.Timeout, exchange.Aborted);
             answer["bytes"] = found.Bytes;
             answer["groups"] = new JsonArray([.. found.Histories.Select(DescribeGroup)]);
             answer["damaged"] = new JsonArray([.. found.Damaged.Select(static each => (JsonNode)each.Message)]);
@@ -58,28 +59,34 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
         return reports.FirstOrDefault(report => report.Node == cluster.Group.Leader)?.Vitals?.ArchiveBehind;
     }
 
-    private static JsonObject DescribeGroup(GroupHistory history) => new()
-    {
-        ["group"] = history.Group.ToString(),
-        ["epoch"] = (long)history.Epoch.Number,
-        ["since"] = TextOf(history.Bases.Count > 0 && history.Pieces is not [{ First.Value: 1 }, ..]
-            ? history.Bases[0].Name.Time
-            : (history.Pieces is [var first, ..] ? first.Time : null)),
-        ["until"] = TextOf(history.Time),
-        ["restorable"] = new JsonArray([.. history.Restorable.Select(static range => (JsonNode)Describe(range))]),
-        ["missing"] = new JsonArray([.. history.Missing.Select(static missing =>
+    private static JsonObject DescribeGroup(GroupHistory history) =>
+        new()
         {
-            JsonObject range = Describe(missing.Entries);
-            (range["after"], range["before"]) = (TextOf(missing.After), TextOf(missing.Before));
-            return (JsonNode)range;
-        })]),
-    };
+            ["group"] = history.Group.ToString(),
+            ["epoch"] = (long)history.Epoch.Number,
+            ["since"] = TextOf(
+                history.Bases.Count > 0 && history.Pieces is not [{ First.Value: 1 }, ..]
+                    ? history.Bases[0].Name.Time
+                    : (history.Pieces is [var first, ..] ? first.Time : null)
+            ),
+            ["until"] = TextOf(history.Time),
+            ["restorable"] = new JsonArray([.. history.Restorable.Select(static range => (JsonNode)Describe(range))]),
+            ["missing"] = new JsonArray([
+                .. history.Missing.Select(static missing =>
+                {
+                    JsonObject range = Describe(missing.Entries);
+                    (range["after"], range["before"]) = (TextOf(missing.After), TextOf(missing.Before));
+                    return (JsonNode)range;
+                }),
+            ]),
+        };
 
     private static JsonObject Describe(IndexRange range) =>
         new() { ["first"] = range.First.Value, ["last"] = range.Last.Value };
 
     // Year 1 marks entries that have no timestamp.
-    private static string? TextOf(DateTimeOffset? time) => time is { Year: > 1 } known
-        ? known.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
-        : null;
+    private static string? TextOf(DateTimeOffset? time) =>
+        time is { Year: > 1 } known
+            ? known.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
+            : null;
 }

@@ -24,24 +24,36 @@ internal sealed class ClusterReport(ClusterView cluster)
         foreach (Member member in status.Membership.Members)
         {
             MemberReport? report = reports?.FirstOrDefault(each => each.Node == member.Id);
-            MemberView? seen = view is not null && status.Role != Role.Leader && view.Leader == status.Leader ? view.Find(member.Id) : null;
+            MemberView? seen =
+                view is not null && status.Role != Role.Leader && view.Leader == status.Leader
+                    ? view.Find(member.Id)
+                    : null;
             bool isReachable = report is not null
                 ? report.Known is not null
-                : IsReachable(status, member.Id) || seen is { IsReachable: true }
+                : IsReachable(status, member.Id)
+                    || seen is { IsReachable: true }
                     || (status.Leader is null && known.Any(each => each.Node == member.Id && each.Known is not null));
             reachable += isReachable && member.Role == MemberRole.Voter ? 1 : 0;
-            JsonObject node = OfMember(status, member, isReachable, isOfLeader: status.Role == Role.Leader || seen is not null);
+            JsonObject node = OfMember(
+                status,
+                member,
+                isReachable,
+                isOfLeader: status.Role == Role.Leader || seen is not null
+            );
             node["address"] ??= seen is { Address.Length: > 0 } ? seen.Address : null;
             MemberView? shown = view?.Find(member.Id);
             string? name = shown is { Name.Length: > 0 } ? shown.Name : MemberWatch.NameOf(member.Id, known);
             node["name"] = name;
             AddProgress(node, shown);
-            all.Add(new SeenMember(
-                member,
-                name ?? (string?)node["address"] ?? member.Id.ToString(),
-                isReachable,
-                (ulong?)node["lag"],
-                (long?)node["silent_seconds"] is { } silent ? TimeSpan.FromSeconds(silent) : null));
+            all.Add(
+                new SeenMember(
+                    member,
+                    name ?? (string?)node["address"] ?? member.Id.ToString(),
+                    isReachable,
+                    (ulong?)node["lag"],
+                    (long?)node["silent_seconds"] is { } silent ? TimeSpan.FromSeconds(silent) : null
+                )
+            );
             if (report is not null)
             {
                 node["address"] ??= AddressOf(member.Id, reports!);
@@ -73,8 +85,9 @@ internal sealed class ClusterReport(ClusterView cluster)
             },
             ["health"] = HealthOf(status, known, quorum, reachable),
             ["can_lose"] = status.Leader is null ? 0 : Math.Max(0, reachable - quorum.Size),
-            ["alarms"] = new JsonArray(
-                [.. cluster.Alarms.Of(status, all, known).Select(static alarm => alarm.ToJson())]),
+            ["alarms"] = new JsonArray([
+                .. cluster.Alarms.Of(status, all, known).Select(static alarm => alarm.ToJson()),
+            ]),
             ["explanation"] = status.Explain(),
         };
     }
@@ -104,13 +117,24 @@ internal sealed class ClusterReport(ClusterView cluster)
 
     // Uses the same labels as graft status.
     private static string HealthOf(
-        GroupStatus status, IReadOnlyList<MemberReport> reports, MajorityQuorum quorum, int reachable) =>
-        status.Leader is null ? reachable < quorum.Size ? "NO QUORUM" : "NO LEADER"
-        : reports.Count > 0 && reports.All(static report => report.Vitals is null or { IsHalted: true })
-            && reports.Any(static report => report.Vitals is { IsHalted: true }) ? "HALTED"
-        : reachable < quorum.Voters ? "DEGRADED"
-        : reports.Any(static report => report.Vitals is { Trouble.Length: > 0 }) ? "DEGRADED"
-        : "HEALTHY";
+        GroupStatus status,
+        IReadOnlyList<MemberReport> reports,
+        MajorityQuorum quorum,
+        int reachable
+    ) =>
+        status.Leader is null
+            ? reachable < quorum.Size
+                ? "NO QUORUM"
+                : "NO LEADER"
+            : reports.Count > 0
+            && reports.All(static report => report.Vitals is null or { IsHalted: true })
+            && reports.Any(static report => report.Vitals is { IsHalted: true })
+                ? "HALTED"
+                : reachable < quorum.Voters
+                    ? "DEGRADED"
+                    : reports.Any(static report => report.Vitals is { Trouble.Length: > 0 })
+                        ? "DEGRADED"
+                        : "HEALTHY";
 
     // Adds a member's catch-up progress, which only the leader knows.
     private static void AddProgress(JsonObject node, MemberView? seen)
@@ -127,19 +151,26 @@ internal sealed class ClusterReport(ClusterView cluster)
 
     // A lagging node may not have the other members' addresses in its own log yet.
     private static string? AddressOf(NodeId node, IReadOnlyList<MemberReport> reports) =>
-        reports.SelectMany(static report => report.Known?.Addresses ?? []).Where(row => row.Node == node).Select(static row => NodeAddress.Divide(row.Address).Address).FirstOrDefault();
+        reports
+            .SelectMany(static report => report.Known?.Addresses ?? [])
+            .Where(row => row.Node == node)
+            .Select(static row => NodeAddress.Divide(row.Address).Address)
+            .FirstOrDefault();
 
-    private static JsonObject? OwnOf(MemberReport report) => report.Known is not { } known ? null : new JsonObject
-    {
-        ["leader"] = known.Leader?.ToString(),
-        ["term"] = known.Term.Value,
-        ["applied"] = known.Applied.Value,
-        ["members_index"] = known.MembershipIndex.Value,
-        ["name"] = report.Vitals?.Name,
-        ["version"] = report.Vitals?.Version,
-        ["trouble"] = report.Vitals is { Trouble.Length: > 0 } vitals ? vitals.Trouble : null,
-        ["vitals"] = report.Vitals is null ? null : StatusReport.Of(report.Vitals),
-    };
+    private static JsonObject? OwnOf(MemberReport report) =>
+        report.Known is not { } known
+            ? null
+            : new JsonObject
+            {
+                ["leader"] = known.Leader?.ToString(),
+                ["term"] = known.Term.Value,
+                ["applied"] = known.Applied.Value,
+                ["members_index"] = known.MembershipIndex.Value,
+                ["name"] = report.Vitals?.Name,
+                ["version"] = report.Vitals?.Version,
+                ["trouble"] = report.Vitals is { Trouble.Length: > 0 } vitals ? vitals.Trouble : null,
+                ["vitals"] = report.Vitals is null ? null : StatusReport.Of(report.Vitals),
+            };
 
     private static JsonArray Of(Membership membership)
     {
@@ -152,13 +183,15 @@ internal sealed class ClusterReport(ClusterView cluster)
         return members;
     }
 
-    private static string NameOf(Member member) => member.IsWitness ? "witness" : member.Role.ToString().ToLowerInvariant();
+    private static string NameOf(Member member) =>
+        member.IsWitness ? "witness" : member.Role.ToString().ToLowerInvariant();
 
     // The leader hears from all members. A follower knows only about itself and the peers it has a link to.
     private bool IsReachable(GroupStatus status, NodeId node) =>
         cluster.IsReachable(status, node) || Find(status, node) is { IsSilent: false };
 
-    private static MemberStatus? Find(GroupStatus status, NodeId node) => status.Raft?.Members.FirstOrDefault(member => member.Member.Id == node);
+    private static MemberStatus? Find(GroupStatus status, NodeId node) =>
+        status.Raft?.Members.FirstOrDefault(member => member.Member.Id == node);
 
     private JsonObject OfMember(GroupStatus status, Member member, bool isReachable, bool isOfLeader)
     {
@@ -170,7 +203,10 @@ internal sealed class ClusterReport(ClusterView cluster)
             ["role"] = NameOf(member),
             ["leads"] = status.Leader == member.Id,
             ["reachable"] = isReachable,
-            ["source"] = isSelf ? "self" : isOfLeader ? "leader" : "link",
+            ["source"] =
+                isSelf ? "self"
+                : isOfLeader ? "leader"
+                : "link",
         };
         if (Find(status, member.Id) is { } seen && !isSelf)
         {

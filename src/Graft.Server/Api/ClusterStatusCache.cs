@@ -22,8 +22,11 @@ internal sealed class ClusterStatusCache(ClusterView cluster, Timeline timeline)
         lock (_gate)
         {
             Task next = timeline.Next;
-            if (_cached is null or { IsFaulted: true } || next != _next
-                || TimeProvider.System.GetElapsedTime(_at) >= Lifetime)
+            if (
+                _cached is null or { IsFaulted: true }
+                || next != _next
+                || TimeProvider.System.GetElapsedTime(_at) >= Lifetime
+            )
             {
                 (_next, _at, _cached) = (next, TimeProvider.System.GetTimestamp(), BuildAsync());
             }

@@ -82,7 +82,9 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         IReadOnlyList<SqlStatement> statements = await ReadQueryAsync(exchange);
         if (statements.Count == 0)
         {
-            await HttpText.WriteJsonAsync(exchange.Http, output => new AnswerWriter(output, AnswerForm.Of(exchange.Parameters, isOfQuery: true)).WriteError(null));
+            await HttpText.WriteJsonAsync(exchange.Http, output =>
+                new AnswerWriter(output, AnswerForm.Of(exchange.Parameters, isOfQuery: true)).WriteError(null)
+            );
             return;
         }
 
@@ -90,7 +92,12 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         {
             await StreamAsync(exchange, statements, choice);
         }
-        else if (await RunQueryAsync(exchange, statements, choice, (query, consistency, timeout, gone) => ReadAsync(exchange, query, consistency, timeout, gone)) is var (answer, applied))
+        else if (
+            await RunQueryAsync(exchange, statements, choice, (query, consistency, timeout, gone) =>
+                ReadAsync(exchange, query, consistency, timeout, gone)
+            )
+            is var (answer, applied)
+        )
         {
             await RespondToReadAsync(exchange, statements, Reworded(answer), applied, choice);
         }
@@ -104,8 +111,9 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
     {
         ReadChoice choice = ReadChoice.Of(exchange.Parameters, cluster.IsVoter);
         IReadOnlyList<SqlStatement> statements = await ReadStatementsAsync(exchange, mayBeText: false);
-        bool mayBeQuery = statements.All(
-            static statement => statement.ExpectedRowCount is null && FirstWord.MayRead(statement.Sql));
+        bool mayBeQuery = statements.All(static statement =>
+            statement.ExpectedRowCount is null && FirstWord.MayRead(statement.Sql)
+        );
         if (!(mayBeQuery && choice.IsLocal) && await cluster.TryRedirectAsync(exchange))
         {
             return;
@@ -115,7 +123,12 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         if (mayBeQuery)
         {
             exchange.Demand(RequiredPermission.Reading);
-            if (await RunQueryAsync(exchange, statements, choice, (query, consistency, timeout, gone) => ReadAsync(exchange, query, consistency, timeout, gone)) is not var (answer, applied))
+            if (
+                await RunQueryAsync(exchange, statements, choice, (query, consistency, timeout, gone) =>
+                    ReadAsync(exchange, query, consistency, timeout, gone)
+                )
+                is not var (answer, applied)
+            )
             {
                 return;
             }
@@ -155,7 +168,11 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
             StepBudget = budget,
             Sender = exchange.Caller.Sender,
         };
-        await RespondToLoadAsync(exchange, await database.ExecuteAsync(request, WriteOptionsOf(exchange), exchange.Aborted), request.Statements);
+        await RespondToLoadAsync(
+            exchange,
+            await database.ExecuteAsync(request, WriteOptionsOf(exchange), exchange.Aborted),
+            request.Statements
+        );
     }
 
     /// <summary>Executes a SQL script that is too long for a single command, atomically.</summary>
@@ -168,13 +185,24 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         long budget = BudgetOf(exchange, LoadSteps);
         WriteOptions options = WriteOptionsOf(exchange);
         ExpectShort(exchange.Request.ContentLength ?? 0);
-        await CopyTextAsync(exchange.Request.BodyReader, file, keepsHead: database.SwitchesForeignKeys, exchange.Aborted);
+        await CopyTextAsync(
+            exchange.Request.BodyReader,
+            file,
+            keepsHead: database.SwitchesForeignKeys,
+            exchange.Aborted
+        );
         ExpectShort(file.Length);
         byte[] head = new byte[FileTypeSniffer.HeaderBytes];
         file.Position = 0;
-        ThrowIfNoText(head.AsSpan(
-            0, await file.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, exchange.Aborted)));
-        await using FileStream? converted = await SqlEncoding.ConvertAsync(file, exchange.Request.ContentType, cluster.Options.NewUpload, exchange.Aborted);
+        ThrowIfNoText(
+            head.AsSpan(0, await file.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, exchange.Aborted))
+        );
+        await using FileStream? converted = await SqlEncoding.ConvertAsync(
+            file,
+            exchange.Request.ContentType,
+            cluster.Options.NewUpload,
+            exchange.Aborted
+        );
         Stream text = converted ?? file;
         text.SetLength(await SqlTextCheck.MeasureAsync(text, exchange.Aborted));
         if (text.Length == 0)
@@ -185,7 +213,14 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         text.Position = 0;
         progress.Arrived(text.Length);
         SqlWritten written = await database.RunAsync(
-            exchange.Caller.Sender, text, budget, lifetime, options, progress, exchange.Aborted);
+            exchange.Caller.Sender,
+            text,
+            budget,
+            lifetime,
+            options,
+            progress,
+            exchange.Aborted
+        );
         await RespondToLoadAsync(exchange, written, Loaded);
 
         static void ExpectShort(long bytes)
@@ -194,7 +229,8 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
             {
                 throw new RequestRefusedException(
                     StatusCodes.Status413PayloadTooLarge,
-                    $"the text has {bytes} bytes, and {TextBytesMax} are run at most; as a database it may have more: sqlite3 new.db < dump.sql makes one to load here, and graft restore does both");
+                    $"the text has {bytes} bytes, and {TextBytesMax} are run at most; as a database it may have more: sqlite3 new.db < dump.sql makes one to load here, and graft restore does both"
+                );
             }
         }
     }
@@ -207,11 +243,21 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         }
     }
 
-    private static async Task CopyTextAsync(PipeReader body, Stream file, bool keepsHead, CancellationToken cancellation)
+    private static async Task CopyTextAsync(
+        PipeReader body,
+        Stream file,
+        bool keepsHead,
+        CancellationToken cancellation
+    )
     {
         byte[] head = Encoding.UTF8.GetBytes(DumpHead);
-        System.IO.Pipelines.ReadResult start = await body.ReadAtLeastAsync(SqlTextCheck.Bom.Length + head.Length, cancellation);
-        ReadOnlySequence<byte> text = StartsWith(start.Buffer, SqlTextCheck.Bom) ? start.Buffer.Slice(SqlTextCheck.Bom.Length) : start.Buffer;
+        System.IO.Pipelines.ReadResult start = await body.ReadAtLeastAsync(
+            SqlTextCheck.Bom.Length + head.Length,
+            cancellation
+        );
+        ReadOnlySequence<byte> text = StartsWith(start.Buffer, SqlTextCheck.Bom)
+            ? start.Buffer.Slice(SqlTextCheck.Bom.Length)
+            : start.Buffer;
         bool isDump = !keepsHead && StartsWith(text, head);
         body.AdvanceTo(isDump ? text.GetPosition(head.Length) : text.Start);
         if (isDump)
@@ -270,7 +316,9 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
     // would otherwise continue with an empty database.
     private Task RespondToLoadAsync(RequestContext exchange, SqlWritten written, IReadOnlyList<SqlStatement> statements)
     {
-        exchange.Response.StatusCode = written.Answer.FirstFailure is null ? StatusCodes.Status200OK : StatusCodes.Status400BadRequest;
+        exchange.Response.StatusCode = written.Answer.FirstFailure is null
+            ? StatusCodes.Status200OK
+            : StatusCodes.Status400BadRequest;
         SqlWritten told = exchange.WantsLines ? written : written with { Answer = WithRowsAffected(written.Answer) };
         return RespondToWriteAsync(exchange, told, statements, isAllOrNothing: true);
     }
@@ -280,13 +328,22 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
     private static SqlAnswer WithRowsAffected(SqlAnswer answer)
     {
         IReadOnlyList<SqlResult> results = answer.Results;
-        return results is [.., SqlChange { RowsAffected: 0, LastRowId: not 0 } last]
+        return
+            results is [.., SqlChange { RowsAffected: 0, LastRowId: not 0 } last]
             && results.OfType<SqlChange>().LastOrDefault(static change => change.RowsAffected > 0) is { } changing
-            ? answer with { Results = [.. results.SkipLast(1), last with { RowsAffected = changing.RowsAffected }] }
+            ? answer with
+            {
+                Results = [.. results.SkipLast(1), last with { RowsAffected = changing.RowsAffected }],
+            }
             : answer;
     }
 
-    private async Task RespondToWriteAsync(RequestContext exchange, SqlWritten written, IReadOnlyList<SqlStatement> statements, bool isAllOrNothing)
+    private async Task RespondToWriteAsync(
+        RequestContext exchange,
+        SqlWritten written,
+        IReadOnlyList<SqlStatement> statements,
+        bool isAllOrNothing
+    )
     {
         (SqlAnswer answer, LogIndex index) = written;
         cluster.SetServedBy(exchange);
@@ -299,12 +356,18 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         }
 
         var tail = new ResponseMetadata(exchange.Elapsed, exchange.Parameters.Has("raft_index") ? index.Value : null);
-        await HttpText.WriteJsonAsync(exchange.Http, output => new AnswerWriter(output, form).Write(answer, statements, isAllOrNothing, tail));
+        await HttpText.WriteJsonAsync(exchange.Http, output =>
+            new AnswerWriter(output, form).Write(answer, statements, isAllOrNothing, tail)
+        );
     }
 
     // Returns null if a response has already been sent.
     private async Task<T?> RunQueryAsync<T>(
-        RequestContext exchange, IReadOnlyList<SqlStatement> statements, ReadChoice choice, Func<SqlQuery, ReadConsistency, TimeSpan, CancellationToken, ValueTask<T>> ask)
+        RequestContext exchange,
+        IReadOnlyList<SqlStatement> statements,
+        ReadChoice choice,
+        Func<SqlQuery, ReadConsistency, TimeSpan, CancellationToken, ValueTask<T>> ask
+    )
         where T : class
     {
         if (statements.Any(static statement => statement.ExpectedRowCount is not null))
@@ -313,16 +376,30 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         }
 
         QueryParameters parameters = exchange.Parameters;
-        TimeSpan timeout = choice.Consistency.Kind == ReadConsistencyKind.Linearizable && parameters.Duration("linearizable_timeout") is { } own && own > TimeSpan.Zero
-            ? own
-            : exchange.Timeout;
-        var query = new SqlQuery(statements) { BindStrictly = parameters.Has("strict"), User = exchange.Caller.AccountName, Asker = exchange.Asker };
+        TimeSpan timeout =
+            choice.Consistency.Kind == ReadConsistencyKind.Linearizable
+            && parameters.Duration("linearizable_timeout") is { } own
+            && own > TimeSpan.Zero
+                ? own
+                : exchange.Timeout;
+        var query = new SqlQuery(statements)
+        {
+            BindStrictly = parameters.Has("strict"),
+            User = exchange.Caller.AccountName,
+            Asker = exchange.Asker,
+        };
         TimeSpan most = parameters.Duration("db_timeout");
         query = query with
         {
             TimeMax = most > TimeSpan.Zero ? most : query.TimeMax,
             RowsMax = CountOf(parameters, "max_rows", 1, int.MaxValue, query.RowsMax),
-            AnswerBytesMax = CountOf(parameters, "max_bytes", 256, typeof(T) == typeof(SqlStream) ? int.MaxValue : AnswerBytesMax, query.AnswerBytesMax),
+            AnswerBytesMax = CountOf(
+                parameters,
+                "max_bytes",
+                256,
+                typeof(T) == typeof(SqlStream) ? int.MaxValue : AnswerBytesMax,
+                query.AnswerBytesMax
+            ),
         };
         try
         {
@@ -337,7 +414,9 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
             when (choice.Consistency.Kind == ReadConsistencyKind.Bounded && !exchange.IsWithinCall)
         {
             AnswerForm form = AnswerForm.Of(parameters, isOfQuery: true);
-            await HttpText.WriteJsonAsync(exchange.Http, output => new AnswerWriter(output, form).WriteError("stale read"));
+            await HttpText.WriteJsonAsync(exchange.Http, output =>
+                new AnswerWriter(output, form).WriteError("stale read")
+            );
             return null;
         }
     }
@@ -345,7 +424,13 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
     // Reserves response memory before the query runs, but not while waiting for a quorum, which can take the whole
     // request timeout. If no memory is available, the query runs with the small limit that needs no reservation. If it
     // exceeds that limit, it waits for a reservation and runs again.
-    private async ValueTask<SqlRead> ReadAsync(RequestContext exchange, SqlQuery query, ReadConsistency consistency, TimeSpan timeout, CancellationToken gone)
+    private async ValueTask<SqlRead> ReadAsync(
+        RequestContext exchange,
+        SqlQuery query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken gone
+    )
     {
         int most = query.AnswerBytesMax;
         if (most > DefaultResponseBytes)
@@ -383,8 +468,10 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         {
             SetReadHeaders(exchange, choice, applied);
             exchange.Response.ContentType = Lines;
-            await new LineWriter(exchange.Response.BodyWriter, AnswerForm.Of(exchange.Parameters, isOfQuery: true))
-                .WriteAsync(pieces.Select(Reworded), choice.Name, applied.Value, exchange.Aborted);
+            await new LineWriter(
+                exchange.Response.BodyWriter,
+                AnswerForm.Of(exchange.Parameters, isOfQuery: true)
+            ).WriteAsync(pieces.Select(Reworded), choice.Name, applied.Value, exchange.Aborted);
         }
     }
 
@@ -395,7 +482,13 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         exchange.SetHeader("X-Graft-Index", applied.Value);
     }
 
-    private async Task RespondToReadAsync(RequestContext exchange, IReadOnlyList<SqlStatement> statements, SqlAnswer answer, LogIndex applied, ReadChoice choice)
+    private async Task RespondToReadAsync(
+        RequestContext exchange,
+        IReadOnlyList<SqlStatement> statements,
+        SqlAnswer answer,
+        LogIndex applied,
+        ReadChoice choice
+    )
     {
         SetReadHeaders(exchange, choice, applied);
         AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery: true);
@@ -406,20 +499,35 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         }
 
         var tail = new ResponseMetadata(exchange.Elapsed, exchange.Parameters.Has("raft_index") ? applied.Value : null);
-        await exchange.RespondLargeAsync(output => new AnswerWriter(output, form).Write(answer, statements, isAllOrNothing: false, tail));
+        await exchange.RespondLargeAsync(output =>
+            new AnswerWriter(output, form).Write(answer, statements, isAllOrNothing: false, tail)
+        );
     }
 
-    private static Task RespondWithLinesAsync(RequestContext exchange, AnswerForm form, SqlAnswer answer, string? level, LogIndex index)
+    private static Task RespondWithLinesAsync(
+        RequestContext exchange,
+        AnswerForm form,
+        SqlAnswer answer,
+        string? level,
+        LogIndex index
+    )
     {
         exchange.Response.ContentType = Lines;
-        return new LineWriter(exchange.Response.BodyWriter, form).WriteAsync(answer, level, index.Value, exchange.Aborted);
+        return new LineWriter(exchange.Response.BodyWriter, form).WriteAsync(
+            answer,
+            level,
+            index.Value,
+            exchange.Aborted
+        );
     }
 
     private async Task QueueAsync(RequestContext exchange)
     {
         if (exchange.Request.Headers.ContainsKey(IdempotencyKey))
         {
-            throw new RequestRefusedException($"{IdempotencyKey} goes with no queue: a queued write has a number of its own and is written once");
+            throw new RequestRefusedException(
+                $"{IdempotencyKey} goes with no queue: a queued write has a number of its own and is written once"
+            );
         }
 
         bool waits = exchange.Parameters.Has("wait");
@@ -462,15 +570,17 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
                 throw new RequestRefusedException(
                     StatusCodes.Status408RequestTimeout,
                     $"queue wait timeout: the write has the number {write.Sequence} in the queue of this node, "
-                        + "and may still take effect");
+                        + "and may still take effect"
+                );
             }
         }
 
         cluster.SetServedBy(exchange);
         AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery: false);
         var tail = new ResponseMetadata(exchange.Elapsed, Sequence: write.Sequence);
-        await HttpText.WriteJsonAsync(
-            exchange.Http, output => new AnswerWriter(output, form).Write(answer, waits ? statements : [], write.Request.AllOrNothing, tail));
+        await HttpText.WriteJsonAsync(exchange.Http, output =>
+            new AnswerWriter(output, form).Write(answer, waits ? statements : [], write.Request.AllOrNothing, tail)
+        );
     }
 
     // Check the size now: the client of a queued write may have disconnected before the log rejects it.
@@ -479,7 +589,10 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         int most = database.RequestBytesMax;
         if (exchange.BodyBytes > most / BytesPerByte && SqlWire.Encode(request).Length is var bytes && bytes > most)
         {
-            throw new RejectedException(RejectReason.TooLarge, $"The request has {bytes} bytes, and the cluster takes up to {most} at once. Split it.");
+            throw new RejectedException(
+                RejectReason.TooLarge,
+                $"The request has {bytes} bytes, and the cluster takes up to {most} at once. Split it."
+            );
         }
     }
 
@@ -508,7 +621,11 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
             return otherwise;
         }
 
-        if (exchange.Parameters.Count("step_budget") is not { } steps || steps < 1000 || steps > SqlRequest.StepBudgetMax)
+        if (
+            exchange.Parameters.Count("step_budget") is not { } steps
+            || steps < 1000
+            || steps > SqlRequest.StepBudgetMax
+        )
         {
             throw new RequestRefusedException($"step_budget is from 1000 to {SqlRequest.StepBudgetMax}");
         }
@@ -525,11 +642,20 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
 
         // Reject an empty key too: its sender believes that retrying is safe.
         string[] parts = key.ToString().Trim('"').Split('/');
-        return parts.Length == 2
-            && ulong.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong session) && session > 0
+        return
+            parts.Length == 2
+            && ulong.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong session)
+            && session > 0
             && ulong.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out ulong sequence)
-            ? new WriteOptions { Timeout = exchange.Timeout, Session = session, Sequence = sequence }
-            : throw new RequestRefusedException($"{IdempotencyKey} is <session>/<number>: POST /api/v1/sessions opens a session, and each write in it has a number of its own");
+            ? new WriteOptions
+            {
+                Timeout = exchange.Timeout,
+                Session = session,
+                Sequence = sequence,
+            }
+            : throw new RequestRefusedException(
+                $"{IdempotencyKey} is <session>/<number>: POST /api/v1/sessions opens a session, and each write in it has a number of its own"
+            );
     }
 
     /// <summary>Reads a query's statements from the URL or the body.</summary>
@@ -549,28 +675,41 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         ReadOnlyMemory<byte> body = await exchange.ReadBodyAsync();
 
         // Some clients send JSON as text/plain by default. No SQL statement starts with a bracket.
-        bool isText = mayBeText
+        bool isText =
+            mayBeText
             && exchange.Request.ContentType?.StartsWith("text/plain", StringComparison.OrdinalIgnoreCase) == true
             && body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'[', ..];
         return isText
             ? [new SqlStatement(SqlEncoding.Read(body, exchange.Request.ContentType))]
             : StatementParser.Parse(
-                exchange.Reserve(body), isLossless: exchange.Parameters.Find("typing") == "lossless");
+                exchange.Reserve(body),
+                isLossless: exchange.Parameters.Find("typing") == "lossless"
+            );
     }
 
-    private static int CountOf(QueryParameters parameters, string name, int least, int most, int otherwise) => parameters.Count(name) switch
-    {
-        null => otherwise,
-        { } count when count >= least && count <= most => (int)count,
-        _ => throw new RequestRefusedException($"{name} is from {least} to {most}"),
-    };
+    private static int CountOf(QueryParameters parameters, string name, int least, int most, int otherwise) =>
+        parameters.Count(name) switch
+        {
+            null => otherwise,
+            { } count when count >= least && count <= most => (int)count,
+            _ => throw new RequestRefusedException($"{name} is from {least} to {most}"),
+        };
 
     private static bool IsReadOnlyError(SqlFailure failure) => (failure.Code & 0xFF) == ReadOnly;
 
-    private static SqlAnswer Reworded(SqlAnswer answer) => answer with
-    {
-        Results = [.. answer.Results.Select(static result => result is SqlFailure failure && IsReadOnlyError(failure)
-            ? failure with { Message = "attempt to change database via query operation" }
-            : result)],
-    };
+    private static SqlAnswer Reworded(SqlAnswer answer) =>
+        answer with
+        {
+            Results =
+            [
+                .. answer.Results.Select(static result =>
+                    result is SqlFailure failure && IsReadOnlyError(failure)
+                        ? failure with
+                        {
+                            Message = "attempt to change database via query operation",
+                        }
+                        : result
+                ),
+            ],
+        };
 }

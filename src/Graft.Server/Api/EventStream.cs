@@ -18,7 +18,15 @@ namespace Graft.Server;
 /// have been discarded, the client receives <c>resync</c> and should fetch everything again. (4) The stream closes when
 /// its credentials are no longer valid.
 /// </remarks>
-internal sealed class EventStream(ClusterView cluster, Alarms alarms, NodeHealthCollector vitals, MetricHistory history, HttpLogins logins, Timeline timeline, CancellationToken stopping)
+internal sealed class EventStream(
+    ClusterView cluster,
+    Alarms alarms,
+    NodeHealthCollector vitals,
+    MetricHistory history,
+    HttpLogins logins,
+    Timeline timeline,
+    CancellationToken stopping
+)
 {
     /// <summary>The limit on open streams. One user can hold at most three quarters of them.</summary>
     internal const int StreamsMax = 256;
@@ -32,7 +40,10 @@ internal sealed class EventStream(ClusterView cluster, Alarms alarms, NodeHealth
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
     // Identifies this run of the process. Event ids from another run are meaningless.
-    private static readonly string RunId = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds().ToString("x", CultureInfo.InvariantCulture);
+    private static readonly string RunId = TimeProvider
+        .System.GetUtcNow()
+        .ToUnixTimeMilliseconds()
+        .ToString("x", CultureInfo.InvariantCulture);
 
     private readonly MemoryBudget _slots = new(StreamsMax);
     private readonly ClusterStatusCache _statusCache = new(cluster, timeline);
@@ -49,7 +60,9 @@ internal sealed class EventStream(ClusterView cluster, Alarms alarms, NodeHealth
         if (!_slots.TryReserve(share, 1))
         {
             throw new RequestRefusedException(
-                StatusCodes.Status503ServiceUnavailable, "too many event streams are open; try again later");
+                StatusCodes.Status503ServiceUnavailable,
+                "too many event streams are open; try again later"
+            );
         }
 
         exchange.Response.ContentType = "text/event-stream";
@@ -76,8 +89,20 @@ internal sealed class EventStream(ClusterView cluster, Alarms alarms, NodeHealth
         bool wantsMetrics = exchange.Parameters.Has("metrics");
         string last = exchange.Request.Headers["Last-Event-ID"].ToString();
         bool isKnown = TryReadLast(last, out ulong entry, out long alarm);
-        var events = new EventWriter(output, RunId) { Entry = isKnown ? entry : cluster.Group.Applied.Value, Alarm = isKnown ? alarm : alarms.Count };
-        events.Write("hello", new JsonObject { ["node"] = cluster.Node.Id.ToString(), ["address"] = cluster.Address.ToString(), ["version"] = HttpApi.Version });
+        var events = new EventWriter(output, RunId)
+        {
+            Entry = isKnown ? entry : cluster.Group.Applied.Value,
+            Alarm = isKnown ? alarm : alarms.Count,
+        };
+        events.Write(
+            "hello",
+            new JsonObject
+            {
+                ["node"] = cluster.Node.Id.ToString(),
+                ["address"] = cluster.Address.ToString(),
+                ["version"] = HttpApi.Version,
+            }
+        );
         if (last.Length > 0 && !isKnown)
         {
             events.Write("resync", []);
@@ -95,7 +120,10 @@ internal sealed class EventStream(ClusterView cluster, Alarms alarms, NodeHealth
             foreach ((long number, GroupAlarm raised) in alarms.After(events.Alarm))
             {
                 events.Alarm = number;
-                events.Write("alert", new JsonObject { ["kind"] = raised.Kind.ToString(), ["message"] = raised.Message });
+                events.Write(
+                    "alert",
+                    new JsonObject { ["kind"] = raised.Kind.ToString(), ["message"] = raised.Message }
+                );
                 isQuiet = false;
             }
 
@@ -105,7 +133,12 @@ internal sealed class EventStream(ClusterView cluster, Alarms alarms, NodeHealth
                 events.Entry = Math.Max(events.Entry, status.Commit.Value);
             }
 
-            var core = new JsonObject { ["leader"] = status.Leader?.ToString(), ["term"] = status.Term.Value, ["members_index"] = status.Raft?.MembershipIndex.Value ?? 0 };
+            var core = new JsonObject
+            {
+                ["leader"] = status.Leader?.ToString(),
+                ["term"] = status.Term.Value,
+                ["members_index"] = status.Raft?.MembershipIndex.Value ?? 0,
+            };
             isQuiet &= !events.WriteIfNew("raft", core);
             isQuiet &= !events.WriteIfNew("status", picture);
             if (wantsMetrics && ticks % SecondTicks == 0 && metricAt != ticks)
@@ -162,20 +195,27 @@ internal sealed class EventStream(ClusterView cluster, Alarms alarms, NodeHealth
 
     // Heartbeat responses are often slightly late on a busy machine. Hide short silences and round the duration, so
     // that neither produces a new status event on every poll.
-    internal static GroupStatus WithoutJitter(GroupStatus status) => status.Raft is not { } raft ? status : status with
-    {
-        Raft = raft with
-        {
-            Members =
-            [
-                .. raft.Members.Select(member => member with
+    internal static GroupStatus WithoutJitter(GroupStatus status) =>
+        status.Raft is not { } raft
+            ? status
+            : status with
+            {
+                Raft = raft with
                 {
-                    IsSilent = member.IsSilent && member.SilentFor >= status.ElectionTimeout,
-                    SilentFor = TimeSpan.FromSeconds(Math.Max(1, Math.Floor(member.SilentFor.TotalSeconds))),
-                }),
-            ],
-        },
-    };
+                    Members =
+                    [
+                        .. raft.Members.Select(member =>
+                            member with
+                            {
+                                IsSilent = member.IsSilent && member.SilentFor >= status.ElectionTimeout,
+                                SilentFor = TimeSpan.FromSeconds(
+                                    Math.Max(1, Math.Floor(member.SilentFor.TotalSeconds))
+                                ),
+                            }
+                        ),
+                    ],
+                },
+            };
 
     private async Task WriteEntriesAsync(EventWriter events, ulong commit, CancellationToken over)
     {
@@ -201,9 +241,12 @@ internal sealed class EventStream(ClusterView cluster, Alarms alarms, NodeHealth
     {
         (entry, alarm) = (0, 0);
         string[] parts = last.Split('-');
-        if (parts.Length != 3 || parts[0] != RunId
+        if (
+            parts.Length != 3
+            || parts[0] != RunId
             || !ulong.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out entry)
-            || !long.TryParse(parts[2], NumberStyles.None, CultureInfo.InvariantCulture, out alarm))
+            || !long.TryParse(parts[2], NumberStyles.None, CultureInfo.InvariantCulture, out alarm)
+        )
         {
             return false;
         }

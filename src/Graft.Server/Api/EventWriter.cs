@@ -37,7 +37,14 @@ internal sealed class EventWriter(IBufferWriter<byte> output, string life)
     }
 
     private void Write(string name, string data) =>
-        output.Write(Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"id: {life}-{Entry}-{Alarm}\nevent: {name}\ndata: {data}\n\n")));
+        output.Write(
+            Encoding.UTF8.GetBytes(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"id: {life}-{Entry}-{Alarm}\nevent: {name}\ndata: {data}\n\n"
+                )
+            )
+        );
 
     /// <summary>Serializes an event's data.</summary>
     internal static string Text(JsonObject data)

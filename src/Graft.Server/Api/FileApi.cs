@@ -19,8 +19,12 @@ namespace Graft.Server;
 /// Backs up a named database of the <c>graft run</c> application. Null if there is no application.
 /// </param>
 internal sealed class FileApi(
-    ISqlDatabase database, ClusterView cluster, DataApi data, NodeHealthCollector vitals,
-    Func<string?, bool, Stream, CancellationToken, Task<bool>>? program)
+    ISqlDatabase database,
+    ClusterView cluster,
+    DataApi data,
+    NodeHealthCollector vitals,
+    Func<string?, bool, Stream, CancellationToken, Task<bool>>? program
+)
 {
     // Total time allowed for all chunks of an upload to reach the log.
     private static readonly TimeSpan LoadLifetime = TimeSpan.FromHours(6);
@@ -53,7 +57,8 @@ internal sealed class FileApi(
         if (program is not null && (isText || parameters.Has("vacuum")))
         {
             throw new RequestRefusedException(
-                "the databases of this cluster's program are backed up as files; leave out fmt and vacuum");
+                "the databases of this cluster's program are backed up as files; leave out fmt and vacuum"
+            );
         }
 
         if (!isLocal)
@@ -75,7 +80,8 @@ internal sealed class FileApi(
         string ending = $"{(isText ? "sql" : "db")}{(parameters.Has("compress") ? ".gz" : "")}";
         exchange.Response.Headers.ContentDisposition = string.Create(
             CultureInfo.InvariantCulture,
-            $"attachment; filename=\"graft-{TimeProvider.System.GetUtcNow():yyyy-MM-dd-HHmm}.{ending}\"");
+            $"attachment; filename=\"graft-{TimeProvider.System.GetUtcNow():yyyy-MM-dd-HHmm}.{ending}\""
+        );
         bool isComplete = !isText;
         if (parameters.Has("compress"))
         {
@@ -114,7 +120,9 @@ internal sealed class FileApi(
         try
         {
             string[] tables = (parameters.Find("tables") ?? "").Split(
-                ',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+                ',',
+                StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries
+            );
             await database.DumpAsync(target, tables, cancellation);
         }
         catch (KeyNotFoundException unknown)
@@ -131,9 +139,7 @@ internal sealed class FileApi(
         {
             await cluster.Group.WaitAsync(ReadConsistency.Local, SettleTimeout, exchange.Aborted);
         }
-        catch (GraftException)
-        {
-        }
+        catch (GraftException) { }
     }
 
     /// <summary>Replaces the database with an uploaded file, or executes an uploaded SQL script.</summary>
@@ -160,19 +166,28 @@ internal sealed class FileApi(
     }
 
     /// <summary>Reports the progress of the load running on this node, if any.</summary>
-    internal Task ProgressAsync(RequestContext exchange) => exchange.RespondJsonAsync(json => JsonTree.Write(json, new JsonObject
-    {
-        ["under_way"] = _progress.IsUnderWay,
-        ["size"] = _progress.Size,
-        ["replicated"] = _progress.Replicated,
-    }));
+    internal Task ProgressAsync(RequestContext exchange) =>
+        exchange.RespondJsonAsync(json =>
+            JsonTree.Write(
+                json,
+                new JsonObject
+                {
+                    ["under_way"] = _progress.IsUnderWay,
+                    ["size"] = _progress.Size,
+                    ["replicated"] = _progress.Replicated,
+                }
+            )
+        );
 
     /// <summary>Like a load, but only for a single-node cluster and only from a database file.</summary>
     internal async Task BootAsync(RequestContext exchange)
     {
         if (cluster.Group.Members.Members.Length > 1)
         {
-            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, "this cluster has more than one node; use /db/load");
+            throw new RequestRefusedException(
+                StatusCodes.Status503ServiceUnavailable,
+                "this cluster has more than one node; use /db/load"
+            );
         }
 
         (byte[] head, _) = await BeginAsync(exchange);
@@ -192,7 +207,8 @@ internal sealed class FileApi(
         {
             throw new RequestRefusedException(
                 "this cluster's databases are its program's, which has them open. Load a backup through SQLite: "
-                + "graft exec -- sqlite3 DATABASE '.restore BACKUP'");
+                    + "graft exec -- sqlite3 DATABASE '.restore BACKUP'"
+            );
         }
 
         // Uploads have their own size limit and aren't held in memory.
@@ -206,7 +222,9 @@ internal sealed class FileApi(
         if (isPacked)
         {
             exchange.Request.Body = FileTypeSniffer.Open(
-                exchange.Request.BodyReader.AsStream(), cluster.Options.LoadBytesMax);
+                exchange.Request.BodyReader.AsStream(),
+                cluster.Options.LoadBytesMax
+            );
             head = await PeekAsync(exchange);
         }
 
@@ -238,13 +256,22 @@ internal sealed class FileApi(
         // disk before that.
         if (!_progress.TryBegin())
         {
-            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, "a database is being loaded already; try again when it has ended");
+            throw new RequestRefusedException(
+                StatusCodes.Status503ServiceUnavailable,
+                "a database is being loaded already; try again when it has ended"
+            );
         }
 
         try
         {
             await using var file = new FileStream(
-                cluster.Options.NewUpload(), FileMode.CreateNew, FileAccess.ReadWrite, FileShare.None, bufferSize: 0, FileOptions.DeleteOnClose);
+                cluster.Options.NewUpload(),
+                FileMode.CreateNew,
+                FileAccess.ReadWrite,
+                FileShare.None,
+                bufferSize: 0,
+                FileOptions.DeleteOnClose
+            );
             await load(file);
         }
         catch (InvalidDataException packed)
@@ -255,7 +282,8 @@ internal sealed class FileApi(
         {
             throw new RejectedException(
                 RejectReason.DiskFull,
-                $"The disk of {cluster.Node.Id} has no room for what is to be loaded, which lies there until it's replicated. Nothing was loaded; free space, or send it to another node.");
+                $"The disk of {cluster.Node.Id} has no room for what is to be loaded, which lies there until it's replicated. Nothing was loaded; free space, or send it to another node."
+            );
         }
         finally
         {
@@ -269,7 +297,12 @@ internal sealed class FileApi(
         file.Position = 0;
         _progress.Arrived(file.Length);
         SqlWritten written = await database.LoadAsync(
-            exchange.Caller.Sender, file, LoadLifetime, _progress, exchange.Aborted);
+            exchange.Caller.Sender,
+            file,
+            LoadLifetime,
+            _progress,
+            exchange.Aborted
+        );
         vitals.RecordLoad();
         cluster.SetServedBy(exchange);
         if (written.Index != default)
@@ -278,9 +311,15 @@ internal sealed class FileApi(
             exchange.SetHeader("X-Graft-Index", written.Index.Value);
         }
 
-        exchange.Response.StatusCode = written.Answer.Refusal is null ? StatusCodes.Status200OK : StatusCodes.Status400BadRequest;
+        exchange.Response.StatusCode = written.Answer.Refusal is null
+            ? StatusCodes.Status200OK
+            : StatusCodes.Status400BadRequest;
         AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery: false);
-        await HttpText.WriteJsonAsync(
-            exchange.Http, output => new AnswerWriter(output, form).WriteError(written.Answer.Refusal?.Message, new ResponseMetadata(exchange.Elapsed)));
+        await HttpText.WriteJsonAsync(exchange.Http, output =>
+            new AnswerWriter(output, form).WriteError(
+                written.Answer.Refusal?.Message,
+                new ResponseMetadata(exchange.Elapsed)
+            )
+        );
     }
 }

@@ -29,8 +29,14 @@ internal sealed class LogApi(ClusterView cluster, ISqlDatabase database)
             > 0 and var from => (ulong)from,
             _ => throw new RequestRefusedException("from is an index, above zero"),
         };
-        LogPage page = await cluster.Group.ReadLogAsync(new LogIndex(first), (int)count, exchange.Aborted).WaitAsync(exchange.Timeout, exchange.Aborted);
-        var answer = new JsonObject { ["commit"] = commit, ["entries"] = new JsonArray([.. page.Entries.Select(DescribeWithEnd)]) };
+        LogPage page = await cluster
+            .Group.ReadLogAsync(new LogIndex(first), (int)count, exchange.Aborted)
+            .WaitAsync(exchange.Timeout, exchange.Aborted);
+        var answer = new JsonObject
+        {
+            ["commit"] = commit,
+            ["entries"] = new JsonArray([.. page.Entries.Select(DescribeWithEnd)]),
+        };
         if (page.IsMissing)
         {
             answer["message"] = $"entry {first} isn't in this node's log any more: a snapshot stands for it";
@@ -41,7 +47,12 @@ internal sealed class LogApi(ClusterView cluster, ISqlDatabase database)
 
     internal static JsonObject Describe(LogLine entry)
     {
-        var line = new JsonObject { ["index"] = entry.Id.Index.Value, ["term"] = entry.Id.Term.Value, ["kind"] = entry.Kind };
+        var line = new JsonObject
+        {
+            ["index"] = entry.Id.Index.Value,
+            ["term"] = entry.Id.Term.Value,
+            ["kind"] = entry.Kind,
+        };
         if (entry.Time is { } time)
         {
             line["time"] = time.ToString("O", System.Globalization.CultureInfo.InvariantCulture);
@@ -55,14 +66,22 @@ internal sealed class LogApi(ClusterView cluster, ISqlDatabase database)
         if (!entry.Command.IsEmpty)
         {
             string text = SqlWire.Describe(entry.Command);
-            (line["bytes"], line["text"]) = ((long)entry.Command.Length, text.Length > TextMax ? $"{text[..TextMax]}…" : text);
+            (line["bytes"], line["text"]) = (
+                (long)entry.Command.Length,
+                text.Length > TextMax ? $"{text[..TextMax]}…" : text
+            );
         }
 
         IReadOnlyList<IReadOnlyList<string>> values = SqlWire.DescribeValues(entry.Command, ValueMax);
         if (values.Any(static each => each.Count > 0))
         {
-            line["values"] = new JsonArray([.. values.Take(ValuesMax).Select(static each =>
-                (JsonNode)new JsonArray([.. each.Take(ValuesMax).Select(static value => (JsonNode)value)]))]);
+            line["values"] = new JsonArray([
+                .. values
+                    .Take(ValuesMax)
+                    .Select(static each =>
+                        (JsonNode)new JsonArray([.. each.Take(ValuesMax).Select(static value => (JsonNode)value)])
+                    ),
+            ]);
         }
 
         return line;

@@ -28,7 +28,9 @@ internal sealed class MembersApi(ClusterView cluster)
             throw new RequestRefusedException("scope is all, or left out");
         }
 
-        IReadOnlyList<MemberReport>? reports = scope is null ? null : await cluster.Node.AskMembersAsync(cluster.Group.Id, MemberTimeout, exchange.Aborted);
+        IReadOnlyList<MemberReport>? reports = scope is null
+            ? null
+            : await cluster.Node.AskMembersAsync(cluster.Group.Id, MemberTimeout, exchange.Aborted);
         MembersView? view = reports is null ? await cluster.Leader.GetAsync() : null;
         JsonObject all = _report.Of(await cluster.Group.StatusAsync(), view, reports);
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, all));
@@ -52,7 +54,9 @@ internal sealed class MembersApi(ClusterView cluster)
         }
 
         MembersChanged changed = await cluster.Group.Roster.ChangeAsync(request, exchange.Timeout, exchange.Aborted);
-        await exchange.RespondJsonAsync(json => JsonTree.Write(json, new JsonObject { ["members_index"] = changed.Index.Value }));
+        await exchange.RespondJsonAsync(json =>
+            JsonTree.Write(json, new JsonObject { ["members_index"] = changed.Index.Value })
+        );
     }
 
     private async Task<MembersRequest> ReadAsync(RequestContext exchange)
@@ -91,29 +95,46 @@ internal sealed class MembersApi(ClusterView cluster)
                     stops = member.Value.GetBoolean();
                     break;
                 case "addresses":
-                    addresses.AddRange(member.Value.EnumerateObject().Select(each => (ReadNode(status, each.Name), NodeAddress.Parse(each.Value.GetString() ?? ""))));
+                    addresses.AddRange(
+                        member
+                            .Value.EnumerateObject()
+                            .Select(each =>
+                                (ReadNode(status, each.Name), NodeAddress.Parse(each.Value.GetString() ?? ""))
+                            )
+                    );
                     break;
                 case var verb when Verbs.Contains(verb, StringComparer.Ordinal):
-                    change = member.Value.EnumerateArray().Aggregate(change, (so, each) => With(so, verb, ReadNode(status, each.GetString() ?? "")));
+                    change = member
+                        .Value.EnumerateArray()
+                        .Aggregate(change, (so, each) => With(so, verb, ReadNode(status, each.GetString() ?? "")));
                     break;
                 default:
-                    throw new RequestRefusedException($"{member.Name} isn't known; there are {string.Join(", ", Verbs)}, addresses, expected, force, stop_removed");
+                    throw new RequestRefusedException(
+                        $"{member.Name} isn't known; there are {string.Join(", ", Verbs)}, addresses, expected, force, stop_removed"
+                    );
             }
         }
 
-        return new MembersRequest(change, expected) { Addresses = [.. addresses], Force = isForced, StopRemoved = stops };
+        return new MembersRequest(change, expected)
+        {
+            Addresses = [.. addresses],
+            Force = isForced,
+            StopRemoved = stops,
+        };
     }
 
     private NodeId ReadNode(GroupStatus status, string text) =>
-        cluster.Parse(status, text) ?? throw new RequestRefusedException($"'{text}' is neither a node's id nor a member's address");
+        cluster.Parse(status, text)
+        ?? throw new RequestRefusedException($"'{text}' is neither a node's id nor a member's address");
 
-    private static MembershipChange With(MembershipChange change, string verb, NodeId node) => verb switch
-    {
-        "add" => change.Add(node),
-        "add_learner" => change.AddLearner(node),
-        "add_witness" => change.AddWitness(node),
-        "promote" => change.Promote(node),
-        "demote" => change.Demote(node),
-        _ => change.Remove(node),
-    };
+    private static MembershipChange With(MembershipChange change, string verb, NodeId node) =>
+        verb switch
+        {
+            "add" => change.Add(node),
+            "add_learner" => change.AddLearner(node),
+            "add_witness" => change.AddWitness(node),
+            "promote" => change.Promote(node),
+            "demote" => change.Demote(node),
+            _ => change.Remove(node),
+        };
 }

@@ -47,7 +47,7 @@ internal static class RewriteApi
         async Task WriteAsync(string text)
         {
             json.BeginText();
-            for (int at = 0; at < text.Length;)
+            for (int at = 0; at < text.Length; )
             {
                 int count = Math.Min(CharactersAtOnce, text.Length - at);
                 count -= count > 1 && char.IsHighSurrogate(text[at + count - 1]) ? 1 : 0;

@@ -18,7 +18,8 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database)
         if (members is not [{ Name: DropTableCascade, Value.ValueKind: JsonValueKind.True or JsonValueKind.False }])
         {
             throw new RequestRefusedException(
-                $$"""the body must be {"{{DropTableCascade}}":true} or {"{{DropTableCascade}}":false}""");
+                $$"""the body must be {"{{DropTableCascade}}":true} or {"{{DropTableCascade}}":false}"""
+            );
         }
 
         if (database.Machine is not { DropTableCascade: not null } machine)
@@ -30,7 +31,10 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database)
         ReadOnlyMemory<byte> command = SqlWire.EncodeDropTableCascade(isOn);
         command = machine.WithSender(command, exchange.Caller.Sender);
         WriteResult written = await cluster.Group.WriteAsync(
-            command, new WriteOptions { Timeout = exchange.Timeout }, exchange.Aborted);
+            command,
+            new WriteOptions { Timeout = exchange.Timeout },
+            exchange.Aborted
+        );
         if (SqlWire.DecodeAnswer(written.Answer).Refusal is { } refusal)
         {
             throw refusal.Code == ResultCode.Authorization
@@ -42,7 +46,9 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database)
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
     }
 
-    private static RequestRefusedException Unsupported() => new(
-        StatusCodes.Status409Conflict,
-        $"{DropTableCascade} can't be set: it requires an SQL cluster whose members all run Graft 0.3.0 or later");
+    private static RequestRefusedException Unsupported() =>
+        new(
+            StatusCodes.Status409Conflict,
+            $"{DropTableCascade} can't be set: it requires an SQL cluster whose members all run Graft 0.3.0 or later"
+        );
 }

@@ -31,7 +31,10 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
             },
             ["http"] = new JsonObject
             {
-                ["bind_addr"] = cluster.Options.Listen.Host + ":" + cluster.Node.Address.Port.ToString(CultureInfo.InvariantCulture),
+                ["bind_addr"] =
+                    cluster.Options.Listen.Host
+                    + ":"
+                    + cluster.Node.Address.Port.ToString(CultureInfo.InvariantCulture),
                 ["auth"] = caller.Login is null ? "disabled" : "enabled",
 
                 // A string, not a boolean, in rqlite's HTTP API.
@@ -49,7 +52,11 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
             ["runtime"] = new JsonObject
             {
                 ["GOARCH"] = RuntimeInformation.ProcessArchitecture.ToString().ToLowerInvariant(),
-                ["GOOS"] = OperatingSystem.IsLinux() ? "linux" : OperatingSystem.IsMacOS() ? "darwin" : OperatingSystem.IsWindows() ? "windows" : "other",
+                ["GOOS"] =
+                    OperatingSystem.IsLinux() ? "linux"
+                    : OperatingSystem.IsMacOS() ? "darwin"
+                    : OperatingSystem.IsWindows() ? "windows"
+                    : "other",
                 ["num_cpu"] = Environment.ProcessorCount,
                 ["version"] = RuntimeInformation.FrameworkDescription,
             },
@@ -66,7 +73,12 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
     /// <param name="withLearners">Whether to include non-voters.</param>
     /// <param name="scheme">The URL scheme of the client's request, which also applies to the other nodes.</param>
     internal JsonArray OfNodes(
-        GroupStatus status, MembersView? view, IReadOnlyList<MemberReport>? reports, bool withLearners, string scheme)
+        GroupStatus status,
+        MembersView? view,
+        IReadOnlyList<MemberReport>? reports,
+        bool withLearners,
+        string scheme
+    )
     {
         var nodes = new JsonArray();
         foreach (Member member in status.Membership.Members)
@@ -81,7 +93,12 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
     }
 
     internal JsonObject OfNode(
-        GroupStatus status, MembersView? view, IReadOnlyList<MemberReport>? reports, Member member, string scheme)
+        GroupStatus status,
+        MembersView? view,
+        IReadOnlyList<MemberReport>? reports,
+        Member member,
+        string scheme
+    )
     {
         PeerStatus? peer = status.Peers.FirstOrDefault(each => each.Node == member.Id);
         MemberView? seen = view?.Find(member.Id);
@@ -89,10 +106,13 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
         MemberReport? report = reports?.FirstOrDefault(each => each.Node == member.Id);
 
         // A connection stays open for a while after the peer machine dies, so prefer actual responses to link state.
-        bool isReachable = member.Id == cluster.Node.Id
-            || (seen is not null ? seen.IsReachable
+        bool isReachable =
+            member.Id == cluster.Node.Id
+            || (
+                seen is not null ? seen.IsReachable
                 : report is not null ? report.Known is not null
-                : cluster.IsReachable(status, member.Id));
+                : cluster.IsReachable(status, member.Id)
+            );
         TimeSpan roundTrip = peer?.Link?.RoundTrip ?? TimeSpan.Zero;
         var node = new JsonObject
         {
@@ -111,7 +131,8 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
         }
         else
         {
-            node["error"] = peer?.Link?.LastError is { Length: > 0 } error ? error
+            node["error"] =
+                peer?.Link?.LastError is { Length: > 0 } error ? error
                 : peer?.Link is { IsConnected: true } ? "no answer"
                 : "not connected";
         }
@@ -124,7 +145,15 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
         var failures = new JsonArray();
         foreach (QueueFailure failure in withFailures ? queue.Failures : [])
         {
-            failures.Add((JsonNode)new JsonObject { ["sequence_number"] = failure.Sequence, ["item"] = failure.Item, ["error"] = failure.Message });
+            failures.Add(
+                (JsonNode)
+                    new JsonObject
+                    {
+                        ["sequence_number"] = failure.Sequence,
+                        ["item"] = failure.Item,
+                        ["error"] = failure.Message,
+                    }
+            );
         }
 
         return new JsonObject
@@ -137,25 +166,26 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
     }
 
     // Unknown values are null.
-    internal static JsonObject Of(NodeVitals vitals) => new()
-    {
-        ["disk_free"] = vitals.DiskFree,
-        ["disk_size"] = vitals.DiskSize,
-        ["database_size"] = vitals.DatabaseBytes,
-        ["log_size"] = vitals.LogBytes,
-        ["commits_per_second"] = vitals.Commits / vitals.Window?.TotalSeconds,
-        ["commit_median_seconds"] = vitals.CommitMedian?.TotalSeconds,
-        ["commit_p99_seconds"] = vitals.CommitSlow?.TotalSeconds,
-        ["flush_p99_seconds"] = vitals.FlushSlow?.TotalSeconds,
-        ["library"] = vitals.Library.Length > 0 ? vitals.Library : null,
-        ["address_conflict"] = vitals.AddressConflict.Length > 0 ? vitals.AddressConflict : null,
-        ["other_cluster"] = vitals.OtherCluster.Length > 0 ? vitals.OtherCluster : null,
-        ["last_backup"] = vitals.BackupAt?.ToString("O", CultureInfo.InvariantCulture),
-        ["archive"] = vitals.Archive.Length > 0 ? vitals.Archive : null,
-        ["archive_trouble"] = vitals.ArchiveTrouble.Length > 0 ? vitals.ArchiveTrouble : null,
-        ["single_copy"] = vitals.IsSingleCopy,
-        ["missing_copies"] = vitals.MissingCopies,
-    };
+    internal static JsonObject Of(NodeVitals vitals) =>
+        new()
+        {
+            ["disk_free"] = vitals.DiskFree,
+            ["disk_size"] = vitals.DiskSize,
+            ["database_size"] = vitals.DatabaseBytes,
+            ["log_size"] = vitals.LogBytes,
+            ["commits_per_second"] = vitals.Commits / vitals.Window?.TotalSeconds,
+            ["commit_median_seconds"] = vitals.CommitMedian?.TotalSeconds,
+            ["commit_p99_seconds"] = vitals.CommitSlow?.TotalSeconds,
+            ["flush_p99_seconds"] = vitals.FlushSlow?.TotalSeconds,
+            ["library"] = vitals.Library.Length > 0 ? vitals.Library : null,
+            ["address_conflict"] = vitals.AddressConflict.Length > 0 ? vitals.AddressConflict : null,
+            ["other_cluster"] = vitals.OtherCluster.Length > 0 ? vitals.OtherCluster : null,
+            ["last_backup"] = vitals.BackupAt?.ToString("O", CultureInfo.InvariantCulture),
+            ["archive"] = vitals.Archive.Length > 0 ? vitals.Archive : null,
+            ["archive_trouble"] = vitals.ArchiveTrouble.Length > 0 ? vitals.ArchiveTrouble : null,
+            ["single_copy"] = vitals.IsSingleCopy,
+            ["missing_copies"] = vitals.MissingCopies,
+        };
 
     private static JsonObject Of(TransactionCounts counts)
     {
@@ -182,12 +212,15 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
         var members = new JsonArray();
         foreach (Member member in status.Membership.Members)
         {
-            members.Add((JsonNode)new JsonObject
-            {
-                ["id"] = member.Id.ToString(),
-                ["addr"] = cluster.Find(status, member.Id)?.ToString() ?? "",
-                ["suffrage"] = member.IsVoter ? "Voter" : "Nonvoter",
-            });
+            members.Add(
+                (JsonNode)
+                    new JsonObject
+                    {
+                        ["id"] = member.Id.ToString(),
+                        ["addr"] = cluster.Find(status, member.Id)?.ToString() ?? "",
+                        ["suffrage"] = member.IsVoter ? "Voter" : "Nonvoter",
+                    }
+            );
         }
 
         return new JsonObject
@@ -239,5 +272,6 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
         };
     }
 
-    private static string Text(TimeSpan duration) => string.Create(CultureInfo.InvariantCulture, $"{duration.TotalMilliseconds:0.###}ms");
+    private static string Text(TimeSpan duration) =>
+        string.Create(CultureInfo.InvariantCulture, $"{duration.TotalMilliseconds:0.###}ms");
 }

@@ -90,7 +90,8 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
             exchange.Response.Headers.Allow = HttpMethods.Post;
             throw new RequestRefusedException(
                 StatusCodes.Status405MethodNotAllowed,
-                $"{Parameter}={New} takes POST, not {exchange.Request.Method}: send the statements in the body");
+                $"{Parameter}={New} takes POST, not {exchange.Request.Method}: send the statements in the body"
+            );
         }
 
         SqlTransaction? found = isNew ? null : await FindAsync(exchange);
@@ -105,7 +106,8 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
         if (exchange.Parameters.Has(Commit) && exchange.WantsLines)
         {
             throw new RequestRefusedException(
-                $"{Commit} goes with no format=ndjson: commit by POST /api/v1/transactions/commit once all is read");
+                $"{Commit} goes with no format=ndjson: commit by POST /api/v1/transactions/commit once all is read"
+            );
         }
 
         if (found is not null)
@@ -130,12 +132,18 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
     }
 
     private async Task ExecuteAsync(
-        RequestContext exchange, SqlTransaction transaction, SqlRequest request, bool isOfQuery)
+        RequestContext exchange,
+        SqlTransaction transaction,
+        SqlRequest request,
+        bool isOfQuery
+    )
     {
         if (request.AllOrNothing)
         {
             await transaction.ExecuteAsync(
-                new SqlRequest([new SqlStatement($"SAVEPOINT {Savepoint}")]), exchange.Aborted);
+                new SqlRequest([new SqlStatement($"SAVEPOINT {Savepoint}")]),
+                exchange.Aborted
+            );
         }
 
         AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery);
@@ -149,7 +157,8 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
                 request.AllOrNothing ? EndSavepointAfterAsync(transaction, stream.Pieces) : stream.Pieces,
                 level: null,
                 transaction.BeganAt.Value,
-                exchange.Aborted);
+                exchange.Aborted
+            );
             return;
         }
 
@@ -159,12 +168,15 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
             await EndSavepointAsync(transaction, hasFailed: answer.FirstFailure is not null);
         }
 
-        SetHeaders(exchange.Parameters.Has(Commit) && answer.FirstFailure is null
-            ? await CommitAsync(exchange, transaction)
-            : transaction.BeganAt);
+        SetHeaders(
+            exchange.Parameters.Has(Commit) && answer.FirstFailure is null
+                ? await CommitAsync(exchange, transaction)
+                : transaction.BeganAt
+        );
         var tail = new ResponseMetadata(exchange.Elapsed, null);
-        await exchange.RespondLargeAsync(
-            output => new AnswerWriter(output, form).Write(answer, request.Statements, request.AllOrNothing, tail));
+        await exchange.RespondLargeAsync(output =>
+            new AnswerWriter(output, form).Write(answer, request.Statements, request.AllOrNothing, tail)
+        );
 
         void SetHeaders(LogIndex index)
         {
@@ -186,8 +198,11 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
 
     private static SqlTransactionOptions OptionsOf(RequestContext exchange)
     {
-        exchange.Demand(exchange.Caller.Lacks(RequiredPermission.Writing) is null
-            ? RequiredPermission.Writing : RequiredPermission.Reading);
+        exchange.Demand(
+            exchange.Caller.Lacks(RequiredPermission.Writing) is null
+                ? RequiredPermission.Writing
+                : RequiredPermission.Reading
+        );
         QueryParameters parameters = exchange.Parameters;
         var options = new SqlTransactionOptions
         {
@@ -209,7 +224,9 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
     // Ends the savepoint after the last chunk, since an error may come at the very end of the result. Does so even if
     // the client disconnects early.
     private static async IAsyncEnumerable<SqlAnswer> EndSavepointAfterAsync(
-        SqlTransaction transaction, IAsyncEnumerable<SqlAnswer> pieces)
+        SqlTransaction transaction,
+        IAsyncEnumerable<SqlAnswer> pieces
+    )
     {
         bool hasFailed = false;
         await using IAsyncEnumerator<SqlAnswer> each = pieces.GetAsyncEnumerator();
@@ -222,9 +239,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
         }
         finally
         {
-            while (await MoveNextAsync())
-            {
-            }
+            while (await MoveNextAsync()) { }
 
             await EndSavepointAsync(transaction, hasFailed);
         }
@@ -244,8 +259,9 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
         if (transaction.IsOpen)
         {
             var release = new SqlStatement($"RELEASE {Savepoint}");
-            await transaction.ExecuteAsync(new SqlRequest(
-                hasFailed ? [new SqlStatement($"ROLLBACK TO {Savepoint}"), release] : [release]));
+            await transaction.ExecuteAsync(
+                new SqlRequest(hasFailed ? [new SqlStatement($"ROLLBACK TO {Savepoint}"), release] : [release])
+            );
         }
     }
 
@@ -254,12 +270,15 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
     {
         string token = exchange.Parameters.Find(Parameter) ?? "";
         string[] parts = token.Split('-');
-        if (parts is not [['n', .. var node], var number]
+        if (
+            parts is not [['n', .. var node], var number]
             || !ulong.TryParse(node, NumberStyles.None, CultureInfo.InvariantCulture, out ulong owner)
-            || !ulong.TryParse(number, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id))
+            || !ulong.TryParse(number, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id)
+        )
         {
             throw new RequestRefusedException(
-                $"{Parameter} names a transaction: POST /api/v1/transactions begins one and says its name");
+                $"{Parameter} names a transaction: POST /api/v1/transactions begins one and says its name"
+            );
         }
 
         if (owner != cluster.Node.Id.Value)
@@ -268,7 +287,8 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
             string place = cluster.Find(await cluster.Group.StatusAsync(), other)?.ToString() ?? other.ToString();
             throw new RequestRefusedException(
                 StatusCodes.Status421MisdirectedRequest,
-                $"the transaction is open on {place}: send its requests there");
+                $"the transaction is open on {place}: send its requests there"
+            );
         }
 
         // Match the permissions too, or an account whose permissions were reduced would keep its old ones in the
@@ -277,6 +297,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
             ?? throw new RequestRefusedException(
                 StatusCodes.Status410Gone,
                 "the transaction has ended, or your permissions have changed. If nothing came for some time, it was "
-                    + "rolled back. If you have sent its commit before, look whether that has taken effect");
+                    + "rolled back. If you have sent its commit before, look whether that has taken effect"
+            );
     }
 }

@@ -18,13 +18,19 @@ internal sealed class ArchiveConflictMarker(string? directory, string place)
     {
         try
         {
-            return _path is not null && File.Exists(_path)
+            return
+                _path is not null
+                && File.Exists(_path)
                 && File.ReadAllLines(_path) is [var of, var since, var why, ..]
                 && of == place
                 && DateTimeOffset.TryParse(
-                    since, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset at)
-                    ? new Refusal(why, at)
-                    : null;
+                    since,
+                    CultureInfo.InvariantCulture,
+                    DateTimeStyles.AssumeUniversal,
+                    out DateTimeOffset at
+                )
+                ? new Refusal(why, at)
+                : null;
         }
         catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
         {

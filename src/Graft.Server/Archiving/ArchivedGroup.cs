@@ -25,8 +25,13 @@ internal sealed class ArchivedGroup(GraftNode node, GraftGroup group, TimeProvid
             int before = 0;
             foreach (Member member in group.Members.Members)
             {
-                before += !member.IsWitness && member.Id != node.Id && member.Id != leader
-                    && (isLeader || member.Id.Value < node.Id.Value) ? 1 : 0;
+                before +=
+                    !member.IsWitness
+                    && member.Id != node.Id
+                    && member.Id != leader
+                    && (isLeader || member.Id.Value < node.Id.Value)
+                        ? 1
+                        : 0;
             }
 
             return before;
@@ -43,7 +48,7 @@ internal sealed class ArchivedGroup(GraftNode node, GraftGroup group, TimeProvid
 
     public async Task<LogIndex> FindStartAsync(CancellationToken cancellation) =>
         (await group.StatusAsync().WaitAsync(cancellation)).Raft?.LogStart.Index
-            ?? throw new RejectedException(RejectReason.Stopping, "The group has ended on this node.");
+        ?? throw new RejectedException(RejectReason.Stopping, "The group has ended on this node.");
 
     public async Task<LogIndex> ConfirmAsync(CancellationToken cancellation)
     {

@@ -30,8 +30,12 @@ internal sealed class NodeArchive : IAsyncDisposable
     private Task _watching = Task.CompletedTask;
 
     private NodeArchive(
-        ArchiveSettings settings, IArchiveStore store, ArchiveKeys keys, Action<string> tell, TimeProvider time) =>
-        (_settings, _store, _keys, _log, _time) = (settings, store, keys, tell, time);
+        ArchiveSettings settings,
+        IArchiveStore store,
+        ArchiveKeys keys,
+        Action<string> tell,
+        TimeProvider time
+    ) => (_settings, _store, _keys, _log, _time) = (settings, store, keys, tell, time);
 
     /// <summary>The archive's location, without credentials.</summary>
     internal string Location => _store.Location;
@@ -39,8 +43,7 @@ internal sealed class NodeArchive : IAsyncDisposable
     internal TimeSpan Retention => _settings.Retention;
 
     /// <summary>The current archiving status.</summary>
-    internal ArchiveHealth Health =>
-        Volatile.Read(ref _archiver)?.Health ?? new ArchiveHealth(TimeSpan.Zero, null, "");
+    internal ArchiveHealth Health => Volatile.Read(ref _archiver)?.Health ?? new ArchiveHealth(TimeSpan.Zero, null, "");
 
     /// <summary>
     /// Opens the archive for settings that have already been validated. Doesn't contact the storage yet.
@@ -76,7 +79,8 @@ internal sealed class NodeArchive : IAsyncDisposable
         _reader = new InventoryReader(_store, node.Cluster, _keys);
         Volatile.Write(
             ref _archiver,
-            new ClusterArchiver(place, node.Id, () => group.HasFullData ? [group] : [], _needed, options, _time));
+            new ClusterArchiver(place, node.Id, () => group.HasFullData ? [group] : [], _needed, options, _time)
+        );
         _watching = WatchAsync(group);
     }
 
@@ -124,14 +128,17 @@ internal sealed class NodeArchive : IAsyncDisposable
         {
             while (true)
             {
-                _needed.IsSuspended = !group.HasFullData
+                _needed.IsSuspended =
+                    !group.HasFullData
                     || (_settings.DataDirectory is { } directory && LogRetentionBudget.IsExceeded(directory));
                 string trouble = Health.Trouble;
                 if (trouble.Length > 0 != said.Length > 0)
                 {
-                    _log(trouble.Length > 0
-                        ? $"Writes aren't archived in {Location}. {trouble}"
-                        : $"Writes are archived in {Location} again.");
+                    _log(
+                        trouble.Length > 0
+                            ? $"Writes aren't archived in {Location}. {trouble}"
+                            : $"Writes are archived in {Location} again."
+                    );
                     said = trouble;
                 }
 

@@ -14,13 +14,14 @@ internal sealed record ClusterAlarm(string Id, bool IsError, string What, string
     /// <summary>When the condition began, as far as this node knows.</summary>
     internal DateTimeOffset? Since { get; init; }
 
-    internal JsonObject ToJson() => new()
-    {
-        ["id"] = Id,
-        ["level"] = IsError ? "error" : "warning",
-        ["what"] = What,
-        ["since"] = Since?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture),
-        ["why"] = Why,
-        ["command"] = Command,
-    };
+    internal JsonObject ToJson() =>
+        new()
+        {
+            ["id"] = Id,
+            ["level"] = IsError ? "error" : "warning",
+            ["what"] = What,
+            ["since"] = Since?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture),
+            ["why"] = Why,
+            ["command"] = Command,
+        };
 }

@@ -25,7 +25,10 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
     /// <param name="members">The members and their reachability.</param>
     /// <param name="reports">The members' own reports.</param>
     internal IReadOnlyList<ClusterAlarm> Of(
-        GroupStatus status, IReadOnlyList<SeenMember> members, IReadOnlyList<MemberReport> reports)
+        GroupStatus status,
+        IReadOnlyList<SeenMember> members,
+        IReadOnlyList<MemberReport> reports
+    )
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         ClusterAlarm[] all =
@@ -45,11 +48,12 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
 
             return
             [
-                .. all.OrderByDescending(static alarm => alarm.IsError).Select(alarm =>
-                {
-                    _since.TryAdd(alarm.Id, alarm.Since ?? now);
-                    return alarm with { Since = _since[alarm.Id] };
-                }),
+                .. all.OrderByDescending(static alarm => alarm.IsError)
+                    .Select(alarm =>
+                    {
+                        _since.TryAdd(alarm.Id, alarm.Since ?? now);
+                        return alarm with { Since = _since[alarm.Id] };
+                    }),
             ];
         }
     }
@@ -66,14 +70,18 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                     "no-quorum",
                     IsError: true,
                     string.Create(
-                        CultureInfo.InvariantCulture, $"{up} of {voters} voters answer, and {needed} are needed"),
+                        CultureInfo.InvariantCulture,
+                        $"{up} of {voters} voters answer, and {needed} are needed"
+                    ),
                     "writes wait until enough voters are back; start those that are down",
-                    "graft help no-quorum")
+                    "graft help no-quorum"
+                )
                 : new ClusterAlarm(
                     "no-leader",
                     IsError: true,
                     "nobody leads",
-                    "an election takes a second; if it lasts, look at the network");
+                    "an election takes a second; if it lasts, look at the network"
+                );
         }
         else if (up == needed && voters > 1)
         {
@@ -81,7 +89,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 "no-tolerance",
                 IsError: false,
                 "one more failure stops all writes",
-                voters > 2 ? "a voter is down" : "with three voters the cluster can lose one");
+                voters > 2 ? "a voter is down" : "with three voters the cluster can lose one"
+            );
         }
     }
 
@@ -94,7 +103,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 member.Member.IsVoter,
                 $"{member.Called} doesn't answer",
                 "start it again. If its machine is lost, replace it",
-                "graft help replace-a-machine")
+                "graft help replace-a-machine"
+            )
             {
                 Since = member.SilentFor is { } silent ? TimeProvider.System.GetUtcNow() - silent : null,
             };
@@ -106,14 +116,17 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 IsError: false,
                 $"{member.Called} trails far behind",
                 "its disk or its network is slower than the others', or it has just come back",
-                "graft help slow");
+                "graft help slow"
+            );
         }
     }
 
     private IEnumerable<ClusterAlarm> OfNode(MemberReport report, IReadOnlyList<SeenMember> members)
     {
-        if (report.Vitals is not { } vitals
-            || members.FirstOrDefault(each => each.Member.Id == report.Node) is not { } node)
+        if (
+            report.Vitals is not { } vitals
+            || members.FirstOrDefault(each => each.Member.Id == report.Node) is not { } node
+        )
         {
             yield break;
         }
@@ -125,7 +138,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 IsError: true,
                 $"{node.Called} no longer applies writes, or has other data than the others",
                 vitals.Trouble,
-                "graft help failures");
+                "graft help failures"
+            );
         }
 
         if (vitals.MissingCopies > 0)
@@ -135,7 +149,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 IsError: true,
                 "too few nodes have the newest writes in full",
                 "a witness has taken the place of a member that was gone: bring it back, or add another",
-                "graft help failures");
+                "graft help failures"
+            );
         }
 
         if (vitals.ArchiveTrouble.Length > 0)
@@ -144,7 +159,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 $"archive {report.Node}",
                 IsError: true,
                 $"{node.Called} can't use the archive",
-                vitals.ArchiveTrouble)
+                vitals.ArchiveTrouble
+            )
             {
                 Since = vitals.ArchiveTroubleSince,
             };
@@ -156,7 +172,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 $"disk {report.Node}",
                 vitals.DiskFree < DiskFreeMin,
                 $"the disk of {node.Called} is nearly full",
-                "without space a node refuses writes, and a snapshot needs as much again as the database has");
+                "without space a node refuses writes, and a snapshot needs as much again as the database has"
+            );
         }
 
         if (vitals.FlushSlow > FlushMax)
@@ -166,7 +183,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 IsError: false,
                 $"the disk of {node.Called} is slow",
                 "writes wait for it, and leaders are lost",
-                "graft help slow");
+                "graft help slow"
+            );
         }
 
         if (vitals.CertificateExpires - vitals.Clock < CertificateNotice)
@@ -176,24 +194,37 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 vitals.CertificateExpires <= vitals.Clock,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"the certificate of {node.Called} ends on {vitals.CertificateExpires:yyyy-MM-dd}"),
+                    $"the certificate of {node.Called} ends on {vitals.CertificateExpires:yyyy-MM-dd}"
+                ),
                 "from then on nobody can connect to it; put new files in the place of the old ones",
-                "graft help security");
+                "graft help security"
+            );
         }
 
         if ((vitals.AddressConflict.Length > 0 ? vitals.AddressConflict : vitals.OtherCluster) is { Length: > 0 } other)
         {
             yield return new ClusterAlarm(
-                $"address {report.Node}", IsError: false, $"{node.Called}: {other}", "", $"graft doctor{Here}");
+                $"address {report.Node}",
+                IsError: false,
+                $"{node.Called}: {other}",
+                "",
+                $"graft doctor{Here}"
+            );
         }
     }
 
     private IEnumerable<ClusterAlarm> OfCluster(
-        IReadOnlyList<MemberReport> reports, bool areAllHere, DateTimeOffset now)
+        IReadOnlyList<MemberReport> reports,
+        bool areAllHere,
+        DateTimeOffset now
+    )
     {
         TimelineEvent[] latest = timeline.Read(long.MaxValue, 100);
-        int terms = latest.Where(each => each.Kind == "leader" && now - each.Time < TermsWindow)
-            .Select(static each => each.Term).Distinct().Count();
+        int terms = latest
+            .Where(each => each.Kind == "leader" && now - each.Time < TermsWindow)
+            .Select(static each => each.Term)
+            .Distinct()
+            .Count();
         if (terms > TermsMax)
         {
             yield return new ClusterAlarm(
@@ -201,13 +232,17 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 IsError: false,
                 "the leader changes often",
                 "writes wait for each election",
-                "graft help slow");
+                "graft help slow"
+            );
         }
 
         string[] versions =
         [
-            .. reports.Select(static report => report.Vitals?.Version ?? "").Where(static version => version.Length > 0)
-                .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal),
+            .. reports
+                .Select(static report => report.Vitals?.Version ?? "")
+                .Where(static version => version.Length > 0)
+                .Distinct(StringComparer.Ordinal)
+                .Order(StringComparer.Ordinal),
         ];
         if (versions.Length > 1)
         {
@@ -215,13 +250,16 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 "versions",
                 IsError: false,
                 $"nodes run different versions: {string.Join(", ", versions)}",
-                "fine while you update them one by one; finish the update");
+                "fine while you update them one by one; finish the update"
+            );
         }
 
         string[] archives =
         [
-            .. reports.Where(static report => report.Vitals?.Version.Length > 0)
-                .Select(static report => report.Vitals!.Archive).Distinct(StringComparer.Ordinal),
+            .. reports
+                .Where(static report => report.Vitals?.Version.Length > 0)
+                .Select(static report => report.Vitals!.Archive)
+                .Distinct(StringComparer.Ordinal),
         ];
         if (archives.Length > 1)
         {
@@ -231,7 +269,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 archives.Contains("", StringComparer.Ordinal)
                     ? "some nodes don't archive their writes"
                     : $"nodes have different archives: {string.Join(", ", archives)}",
-                "whichever node leads archives the writes; start all of them with the same --archive");
+                "whichever node leads archives the writes; start all of them with the same --archive"
+            );
         }
 
         if (archives.Any(static place => place.Length > 0))
@@ -250,7 +289,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 IsError: false,
                 backup is null ? "no node knows of a backup" : "the last backup is older than two days",
                 "copies on other nodes don't help if a table is deleted by mistake",
-                $"graft backup FILE{Here}");
+                $"graft backup FILE{Here}"
+            );
         }
     }
 }

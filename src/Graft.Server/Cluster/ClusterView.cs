@@ -82,13 +82,16 @@ internal sealed class ClusterView
         }
 
         exchange.Response.StatusCode = StatusCodes.Status301MovedPermanently;
-        exchange.Response.Headers.Location = $"{exchange.Request.Scheme}://{address}{exchange.Request.Path}{exchange.Request.QueryString}";
+        exchange.Response.Headers.Location =
+            $"{exchange.Request.Scheme}://{address}{exchange.Request.Path}{exchange.Request.QueryString}";
         return true;
     }
 
     /// <summary>Returns a node's address, or null if it is unknown.</summary>
     internal NodeAddress? Find(GroupStatus status, NodeId node) =>
-        node == Node.Id ? Address : status.Peers.FirstOrDefault(peer => peer.Node == node) is { } peer ? peer.Link?.Address ?? peer.Address : null;
+        node == Node.Id ? Address
+        : status.Peers.FirstOrDefault(peer => peer.Node == node) is { } peer ? peer.Link?.Address ?? peer.Address
+        : null;
 
     /// <summary>
     /// Queries the leader for its view of the members. Returns null if no leader is known or it doesn't respond
@@ -125,7 +128,14 @@ internal sealed class ClusterView
     /// </exception>
     internal NodeId? Parse(GroupStatus status, string text)
     {
-        if (ulong.TryParse(text.StartsWith('n') ? text.AsSpan(1) : text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong id))
+        if (
+            ulong.TryParse(
+                text.StartsWith('n') ? text.AsSpan(1) : text,
+                NumberStyles.None,
+                CultureInfo.InvariantCulture,
+                out ulong id
+            )
+        )
         {
             return new NodeId(id);
         }
@@ -135,7 +145,11 @@ internal sealed class ClusterView
         {
             if (Find(status, member.Id)?.ToString() == text)
             {
-                found = found is null ? member.Id : throw new RequestRefusedException($"{text} is the address of {found} and of {member.Id}; say which by its id");
+                found = found is null
+                    ? member.Id
+                    : throw new RequestRefusedException(
+                        $"{text} is the address of {found} and of {member.Id}; say which by its id"
+                    );
             }
         }
 

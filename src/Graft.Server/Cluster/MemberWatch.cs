@@ -59,8 +59,11 @@ internal sealed class MemberWatch(ClusterView cluster)
     {
         try
         {
-            IReadOnlyList<MemberReport> reports =
-                await cluster.Node.AskMembersAsync(cluster.Group.Id, QueryTimeout, CancellationToken.None);
+            IReadOnlyList<MemberReport> reports = await cluster.Node.AskMembersAsync(
+                cluster.Group.Id,
+                QueryTimeout,
+                CancellationToken.None
+            );
             lock (_gate)
             {
                 _last = reports;

@@ -64,7 +64,8 @@ internal sealed class Timeline
             {
                 TimelineEvent next = each with
                 {
-                    Id = _last + 1, Previous = each.Kind == Started ? alive : each.Previous,
+                    Id = _last + 1,
+                    Previous = each.Kind == Started ? alive : each.Previous,
                 };
                 Keep(next);
                 Attempt(path => Write(path, next));
@@ -79,15 +80,16 @@ internal sealed class Timeline
     /// <param name="after">
     /// How long ago the condition began, such as the time since a lost leader was last heard from.
     /// </param>
-    internal void Add(
-        string kind, string text, ulong? term = null, string? leader = null, TimeSpan? after = null)
+    internal void Add(string kind, string text, ulong? term = null, string? leader = null, TimeSpan? after = null)
     {
         lock (_gate)
         {
             DateTimeOffset now = _time.GetUtcNow();
             var happened = new TimelineEvent(_last + 1, now, kind, text)
             {
-                Term = term, Leader = leader, Previous = now - after,
+                Term = term,
+                Leader = leader,
+                Previous = now - after,
             };
             Keep(happened);
             Attempt(path => Write(path, happened));

@@ -24,7 +24,12 @@ internal sealed record TimelineEvent(long Id, DateTimeOffset Time, string Kind, 
 
     internal JsonObject ToJson()
     {
-        var json = new JsonObject { ["id"] = Id, ["time"] = TextOf(Time), ["kind"] = Kind };
+        var json = new JsonObject
+        {
+            ["id"] = Id,
+            ["time"] = TextOf(Time),
+            ["kind"] = Kind,
+        };
         if (Term is { } term)
         {
             json["term"] = term;
@@ -55,15 +60,16 @@ internal sealed record TimelineEvent(long Id, DateTimeOffset Time, string Kind, 
                 root.GetProperty("id").GetInt64(),
                 root.GetProperty("time").GetDateTimeOffset(),
                 root.GetProperty("kind").GetString()!,
-                root.GetProperty("text").GetString()!)
+                root.GetProperty("text").GetString()!
+            )
             {
                 Term = root.TryGetProperty("term", out JsonElement term) ? term.GetUInt64() : null,
                 Leader = root.TryGetProperty("leader", out JsonElement leader) ? leader.GetString() : null,
                 Previous = root.TryGetProperty("previous", out JsonElement last) ? last.GetDateTimeOffset() : null,
             };
         }
-        catch (Exception torn) when (
-            torn is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        catch (Exception torn)
+            when (torn is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
             return null;
         }

@@ -36,31 +36,34 @@ internal sealed partial class TimelineLogger(ILogger? logger, Timeline timeline)
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => logger?.BeginScope(state);
 
-    public bool IsEnabled(LogLevel logLevel) =>
-        logLevel >= LogLevel.Information || logger?.IsEnabled(logLevel) == true;
+    public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information || logger?.IsEnabled(logLevel) == true;
 
     public void Log<TState>(
         LogLevel logLevel,
         EventId eventId,
         TState state,
         Exception? exception,
-        Func<TState, Exception?, string> formatter)
+        Func<TState, Exception?, string> formatter
+    )
     {
         if (logger?.IsEnabled(logLevel) == true)
         {
             logger.Log(logLevel, eventId, state, exception, formatter);
         }
 
-        if (Kinds.TryGetValue(eventId.Id, out string? kind)
+        if (
+            Kinds.TryGetValue(eventId.Id, out string? kind)
             && state is IReadOnlyList<KeyValuePair<string, object?>> fields
-            && Find(fields, "Group") is null or GroupId { Value: 1 })
+            && Find(fields, "Group") is null or GroupId { Value: 1 }
+        )
         {
             timeline.Add(
                 kind,
                 Plain(formatter(state, exception)),
                 (Find(fields, "Term") as Term?)?.Value,
                 kind == "leader" ? (Find(fields, "Leader") ?? Find(fields, "Node"))?.ToString() : null,
-                Find(fields, "Silence") is long silence ? TimeSpan.FromMilliseconds(silence) : null);
+                Find(fields, "Silence") is long silence ? TimeSpan.FromMilliseconds(silence) : null
+            );
         }
     }
 

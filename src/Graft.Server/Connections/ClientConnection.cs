@@ -33,9 +33,10 @@ internal sealed class ClientConnection(string place, ConnectionContext connectio
 
     /// <summary>Returns the connection that a request arrived on, or null in a test that has none.</summary>
     internal static ClientConnection? Of(HttpContext request) =>
-        request.Features.Get<IConnectionItemsFeature>()?.Items.TryGetValue(
-            typeof(ClientConnection), out object? guest) == true
-            ? (ClientConnection?)guest : null;
+        request.Features.Get<IConnectionItemsFeature>()?.Items.TryGetValue(typeof(ClientConnection), out object? guest)
+        == true
+            ? (ClientConnection?)guest
+            : null;
 
     internal void Attach() => connection.Items[typeof(ClientConnection)] = this;
 

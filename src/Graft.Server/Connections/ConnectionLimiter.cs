@@ -41,7 +41,10 @@ internal sealed class ConnectionLimiter(int max, int unsettled)
     internal async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
     {
         var guest = new ClientConnection(
-            LoginThrottle.AddressKeyOf((connection.RemoteEndPoint as IPEndPoint)?.Address), connection, Leave);
+            LoginThrottle.AddressKeyOf((connection.RemoteEndPoint as IPEndPoint)?.Address),
+            connection,
+            Leave
+        );
         try
         {
             if (!TryEnter(guest))
@@ -70,8 +73,10 @@ internal sealed class ConnectionLimiter(int max, int unsettled)
             {
                 IEnumerable<List<ClientConnection>> crowd =
                     neighbours.Count >= _maxPerAddress ? [neighbours] : _byAddress.Values;
-                if ((Evict(crowd, static other => !other.HasAuthenticated) ?? Evict(crowd, static _ => true))
-                    is not { } displaced)
+                if (
+                    (Evict(crowd, static other => !other.HasAuthenticated) ?? Evict(crowd, static _ => true))
+                    is not { } displaced
+                )
                 {
                     return false;
                 }
@@ -96,8 +101,10 @@ internal sealed class ConnectionLimiter(int max, int unsettled)
         }
     }
 
-    private static ClientConnection? Evict(IEnumerable<List<ClientConnection>> crowd, Func<ClientConnection, bool> isOfKind) =>
-        crowd.MaxBy(place => place.Count(isOfKind))?.Find(other => isOfKind(other) && other.TryClose());
+    private static ClientConnection? Evict(
+        IEnumerable<List<ClientConnection>> crowd,
+        Func<ClientConnection, bool> isOfKind
+    ) => crowd.MaxBy(place => place.Count(isOfKind))?.Find(other => isOfKind(other) && other.TryClose());
 
     private void Remove_NeedsLock(ClientConnection guest)
     {

@@ -17,15 +17,18 @@ namespace Graft.Server;
 /// <param name="guest">Reports whether a request is being served.</param>
 /// <param name="heads">The memory budget that all connections share.</param>
 internal sealed class HeaderAccountingReader(
-    ConnectionContext connection, ClientConnection guest, HeaderMemoryBudget heads)
-    : PipeReader, IValueTaskSource<ReadResult>
+    ConnectionContext connection,
+    ClientConnection guest,
+    HeaderMemoryBudget heads
+) : PipeReader, IValueTaskSource<ReadResult>
 {
     /// <summary>Headers up to this size aren't counted.</summary>
     internal const int ShortBytes = 16 << 10;
 
     private readonly PipeReader _bytes = connection.Transport.Input;
-    private readonly HeaderMemoryBudget.Head _head = new(() => connection.Abort(
-        new ConnectionAbortedException("Too many long heads of requests are on their way.")));
+    private readonly HeaderMemoryBudget.Head _head = new(() =>
+        connection.Abort(new ConnectionAbortedException("Too many long heads of requests are on their way."))
+    );
 
     private ReadOnlySequence<byte> _seen;
     private ValueTask<ReadResult> _reading;
@@ -39,10 +42,15 @@ internal sealed class HeaderAccountingReader(
 
     /// <summary>Serves a connection with header accounting from this point on.</summary>
     internal static async Task ServeAsync(
-        ConnectionContext connection, HeaderMemoryBudget heads, ConnectionDelegate next)
+        ConnectionContext connection,
+        HeaderMemoryBudget heads,
+        ConnectionDelegate next
+    )
     {
-        if (!connection.Items.TryGetValue(typeof(ClientConnection), out object? item)
-            || item is not ClientConnection guest)
+        if (
+            !connection.Items.TryGetValue(typeof(ClientConnection), out object? item)
+            || item is not ClientConnection guest
+        )
         {
             await next(connection);
             return;
@@ -80,17 +88,22 @@ internal sealed class HeaderAccountingReader(
         return read;
     }
 
-    ValueTaskSourceStatus IValueTaskSource<ReadResult>.GetStatus(short token) => _reading switch
-    {
-        { IsCompleted: false } => ValueTaskSourceStatus.Pending,
-        { IsCompletedSuccessfully: true } => ValueTaskSourceStatus.Succeeded,
-        { IsCanceled: true } => ValueTaskSourceStatus.Canceled,
-        _ => ValueTaskSourceStatus.Faulted,
-    };
+    ValueTaskSourceStatus IValueTaskSource<ReadResult>.GetStatus(short token) =>
+        _reading switch
+        {
+            { IsCompleted: false } => ValueTaskSourceStatus.Pending,
+            { IsCompletedSuccessfully: true } => ValueTaskSourceStatus.Succeeded,
+            { IsCanceled: true } => ValueTaskSourceStatus.Canceled,
+            _ => ValueTaskSourceStatus.Faulted,
+        };
 
     // Ignores the flags: the web server has no context to resume in.
     void IValueTaskSource<ReadResult>.OnCompleted(
-        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags)
+        Action<object?> continuation,
+        object? state,
+        short token,
+        ValueTaskSourceOnCompletedFlags flags
+    )
     {
         (_continuation, _state) = (continuation, state);
         _reading.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_resume ??= Resume);

@@ -23,8 +23,11 @@ namespace Graft.Server;
 /// <param name="guests">Signals when another connection may be accepted.</param>
 /// <param name="isQuiet">Returns whether few requests are in progress.</param>
 internal sealed class MultiplexingListener(
-    SharedPort port, IMemoryPoolFactory<byte> pools, ConnectionLimiter guests, Func<bool> isQuiet)
-    : IConnectionListenerFactory, IConnectionListenerFactorySelector
+    SharedPort port,
+    IMemoryPoolFactory<byte> pools,
+    ConnectionLimiter guests,
+    Func<bool> isQuiet
+) : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private const int Backlog = 512;
 
@@ -63,7 +66,8 @@ internal sealed class MultiplexingListener(
 
             socket.Listen(Backlog);
             return ValueTask.FromResult<IConnectionListener>(
-                new Listener(socket, port, pools.Create(), guests, isQuiet));
+                new Listener(socket, port, pools.Create(), guests, isQuiet)
+            );
         }
         catch
         {
@@ -90,7 +94,8 @@ internal sealed class MultiplexingListener(
                 WaitForDataBeforeAllocatingBuffer = false,
                 MaxReadBufferSize = RequestLimits.ReadAheadBytes,
             },
-            NullLogger.Instance);
+            NullLogger.Instance
+        );
 
         private readonly Channel<ConnectionContext> _arrived = Channel.CreateUnbounded<ConnectionContext>();
         private readonly Memory _memory;
@@ -101,7 +106,12 @@ internal sealed class MultiplexingListener(
         private readonly Task _loop;
 
         internal Listener(
-            Socket socket, SharedPort port, MemoryPool<byte> pool, ConnectionLimiter guests, Func<bool> isQuiet)
+            Socket socket,
+            SharedPort port,
+            MemoryPool<byte> pool,
+            ConnectionLimiter guests,
+            Func<bool> isQuiet
+        )
         {
             (_socket, _port, _memory, _guests, _isQuiet) = (socket, port, new Memory(pool), guests, isQuiet);
             EndPoint = socket.LocalEndPoint!;
@@ -112,7 +122,9 @@ internal sealed class MultiplexingListener(
 
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
             await _arrived.Reader.WaitToReadAsync(cancellationToken)
-                && _arrived.Reader.TryRead(out ConnectionContext? next) ? next : null;
+            && _arrived.Reader.TryRead(out ConnectionContext? next)
+                ? next
+                : null;
 
         public async ValueTask UnbindAsync(CancellationToken cancellationToken = default)
         {
@@ -154,8 +166,11 @@ internal sealed class MultiplexingListener(
             }
         }
 
-        private static bool IsClosed(Exception failure) => failure is ObjectDisposedException
-            or OperationCanceledException or SocketException { SocketErrorCode: SocketError.OperationAborted };
+        private static bool IsClosed(Exception failure) =>
+            failure
+                is ObjectDisposedException
+                    or OperationCanceledException
+                    or SocketException { SocketErrorCode: SocketError.OperationAborted };
 
         // Returns whether a connection was handed to the web server.
         private async Task<bool> TryAcceptAsync()
@@ -191,9 +206,10 @@ internal sealed class MultiplexingListener(
 
         private PolledConnection? TryPoll(Socket accepted)
         {
-            PolledConnection? polled = Interlocked.Increment(ref _polled) <= PolledMax
-                ? PolledConnection.TryStart(accepted, _memory.MemoryPool, _isQuiet, EndPolled)
-                : null;
+            PolledConnection? polled =
+                Interlocked.Increment(ref _polled) <= PolledMax
+                    ? PolledConnection.TryStart(accepted, _memory.MemoryPool, _isQuiet, EndPolled)
+                    : null;
             if (polled is null)
             {
                 EndPolled();

@@ -50,8 +50,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
     /// Null if this platform offers nothing better than the web server's own transport. The caller then still owns the
     /// socket.
     /// </returns>
-    internal static PolledConnection? TryStart(
-        Socket accepted, MemoryPool<byte> pool, Func<bool> isQuiet, Action ended)
+    internal static PolledConnection? TryStart(Socket accepted, MemoryPool<byte> pool, Func<bool> isQuiet, Action ended)
     {
         if (SocketNetwork.TryOpen(accepted, isQuiet) is not { } bytes)
         {
@@ -82,13 +81,17 @@ internal sealed class PolledConnection : DefaultConnectionContext
         await base.DisposeAsync();
     }
 
-    private static Pipe PipeOf(MemoryPool<byte> pool, int bytesMax) => new(new PipeOptions(
-        pool,
-        PipeScheduler.Inline,
-        PipeScheduler.Inline,
-        pauseWriterThreshold: bytesMax,
-        resumeWriterThreshold: bytesMax / 2,
-        useSynchronizationContext: false));
+    private static Pipe PipeOf(MemoryPool<byte> pool, int bytesMax) =>
+        new(
+            new PipeOptions(
+                pool,
+                PipeScheduler.Inline,
+                PipeScheduler.Inline,
+                pauseWriterThreshold: bytesMax,
+                resumeWriterThreshold: bytesMax / 2,
+                useSynchronizationContext: false
+            )
+        );
 
     private static bool IsLoss(Exception failure) =>
         failure is IOException or SocketException or ObjectDisposedException;
@@ -183,9 +186,14 @@ internal sealed class PolledConnection : DefaultConnectionContext
 
     private void Close(Exception? why)
     {
-        if (Interlocked.CompareExchange(
-            ref _whyClosed, why ?? new ConnectionAbortedException("The connection was closed by this side."), null)
-            is not null)
+        if (
+            Interlocked.CompareExchange(
+                ref _whyClosed,
+                why ?? new ConnectionAbortedException("The connection was closed by this side."),
+                null
+            )
+            is not null
+        )
         {
             return;
         }
@@ -195,9 +203,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
             // Shut down gracefully, so that data already sent still arrives.
             _socket.Shutdown(SocketShutdown.Both);
         }
-        catch (Exception gone) when (IsLoss(gone))
-        {
-        }
+        catch (Exception gone) when (IsLoss(gone)) { }
 
         _bytes.Dispose();
     }

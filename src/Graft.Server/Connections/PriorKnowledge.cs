@@ -33,8 +33,10 @@ internal sealed class PriorKnowledge : IConnectionListenerFactory, IConnectionLi
     /// </param>
     internal async Task DispatchAsync(ConnectionContext connection, ConnectionDelegate http)
     {
-        if (connection.Features.Get<ITlsConnectionFeature>() is not null
-            || await SharedPort.PeekAsync(connection, Preface.Length, IsHttp2) is not true)
+        if (
+            connection.Features.Get<ITlsConnectionFeature>() is not null
+            || await SharedPort.PeekAsync(connection, Preface.Length, IsHttp2) is not true
+        )
         {
             await http(connection);
             return;
@@ -69,7 +71,9 @@ internal sealed class PriorKnowledge : IConnectionListenerFactory, IConnectionLi
 
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
             await arrived.Reader.WaitToReadAsync(cancellationToken)
-                && arrived.Reader.TryRead(out ConnectionContext? next) ? next : null;
+            && arrived.Reader.TryRead(out ConnectionContext? next)
+                ? next
+                : null;
 
         public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
         {

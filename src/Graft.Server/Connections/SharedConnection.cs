@@ -13,7 +13,12 @@ internal sealed class SharedConnection : IConnection
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     internal SharedConnection(ConnectionContext context, IReadOnlyList<string> peerNames) =>
-        _bytes = new PipeConnection(context.Transport, context.RemoteEndPoint?.ToString() ?? "", peerNames, context.Abort);
+        _bytes = new PipeConnection(
+            context.Transport,
+            context.RemoteEndPoint?.ToString() ?? "",
+            peerNames,
+            context.Abort
+        );
 
     public PipeReader Input => _bytes.Input;
 

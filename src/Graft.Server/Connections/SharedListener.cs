@@ -16,7 +16,9 @@ internal sealed class SharedListener(NodeAddress address, Action<SharedListener>
     internal bool TryEnter(IConnection connection) => _arrived.Writer.TryWrite(connection);
 
     public async ValueTask<IConnection?> AcceptAsync(CancellationToken cancellation) =>
-        await _arrived.Reader.WaitToReadAsync(cancellation) && _arrived.Reader.TryRead(out IConnection? connection) ? connection : null;
+        await _arrived.Reader.WaitToReadAsync(cancellation) && _arrived.Reader.TryRead(out IConnection? connection)
+            ? connection
+            : null;
 
     public async ValueTask DisposeAsync()
     {

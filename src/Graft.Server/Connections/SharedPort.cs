@@ -22,7 +22,8 @@ internal sealed class SharedPort : INetwork
     /// <param name="sockets">Opens outgoing connections and holds the certificates.</param>
     internal SharedPort(SocketNetwork sockets) => _sockets = sockets;
 
-    public ValueTask<IConnection> ConnectAsync(NodeAddress address, CancellationToken cancellation) => _sockets.ConnectAsync(address, cancellation);
+    public ValueTask<IConnection> ConnectAsync(NodeAddress address, CancellationToken cancellation) =>
+        _sockets.ConnectAsync(address, cancellation);
 
     /// <summary>
     /// Starts receiving connections from the web server, which is already listening and chooses its own address.
@@ -67,7 +68,9 @@ internal sealed class SharedPort : INetwork
         else if (isOurs is true)
         {
             // The node has its own connection limits, so stop counting this one against those of HTTP clients.
-            (context.Items.TryGetValue(typeof(ClientConnection), out object? guest) ? (ClientConnection?)guest : null)?.BecomeNode();
+            (
+                context.Items.TryGetValue(typeof(ClientConnection), out object? guest) ? (ClientConnection?)guest : null
+            )?.BecomeNode();
             await ServeNodeAsync(context);
         }
         else
@@ -83,13 +86,18 @@ internal sealed class SharedPort : INetwork
     /// <summary>
     /// Returns whether a connection starts with a TLS handshake, without consuming any bytes. Null if no data arrived.
     /// </summary>
-    internal static Task<bool?> BeginsTlsAsync(ConnectionContext context) => PeekAsync(context, 1, static bytes => bytes.FirstSpan[0] == TlsHandshake);
+    internal static Task<bool?> BeginsTlsAsync(ConnectionContext context) =>
+        PeekAsync(context, 1, static bytes => bytes.FirstSpan[0] == TlsHandshake);
 
     /// <summary>
     /// Tests the first bytes of a connection without consuming them. Returns null if they don't arrive.
     /// </summary>
     /// <remarks>Timing out is safe: nodes send immediately, and browsers that preconnect will reconnect.</remarks>
-    internal static async Task<bool?> PeekAsync(ConnectionContext context, int count, Func<ReadOnlySequence<byte>, bool> isIt)
+    internal static async Task<bool?> PeekAsync(
+        ConnectionContext context,
+        int count,
+        Func<ReadOnlySequence<byte>, bool> isIt
+    )
     {
         using var silence = new CancellationTokenSource(UnauthenticatedLimits.TimeMax);
         try
@@ -127,7 +135,8 @@ internal sealed class SharedPort : INetwork
 
     private async Task ServeNodeAsync(ConnectionContext context)
     {
-        IReadOnlyList<string> names = context.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } certificate
+        IReadOnlyList<string> names = context.Features.Get<ITlsConnectionFeature>()?.ClientCertificate
+            is { } certificate
             ? SocketNetwork.NamesOf(certificate)
             : [];
         var connection = new SharedConnection(context, names);

@@ -9,13 +9,15 @@ namespace Graft.Server;
 /// <param name="sockets">The web server's own listener factory.</param>
 /// <param name="guests">Signals when another connection may be accepted.</param>
 internal sealed class ThrottledListener(IConnectionListenerFactory sockets, ConnectionLimiter guests)
-    : IConnectionListenerFactory, IConnectionListenerFactorySelector
+    : IConnectionListenerFactory,
+        IConnectionListenerFactorySelector
 {
     public bool CanBind(EndPoint endpoint) => endpoint is IPEndPoint;
 
     public async ValueTask<IConnectionListener> BindAsync(
-        EndPoint endpoint, CancellationToken cancellationToken = default) =>
-        new Listener(await sockets.BindAsync(endpoint, cancellationToken), guests);
+        EndPoint endpoint,
+        CancellationToken cancellationToken = default
+    ) => new Listener(await sockets.BindAsync(endpoint, cancellationToken), guests);
 
     private sealed class Listener(IConnectionListener inner, ConnectionLimiter guests) : IConnectionListener
     {

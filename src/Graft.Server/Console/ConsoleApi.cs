@@ -7,7 +7,12 @@ namespace Graft.Server;
 internal sealed class ConsoleApi
 {
     internal ConsoleApi(
-        ClusterView cluster, NodeHealthCollector vitals, MetricHistory history, HttpLogins logins, ConsoleParts parts)
+        ClusterView cluster,
+        NodeHealthCollector vitals,
+        MetricHistory history,
+        HttpLogins logins,
+        ConsoleParts parts
+    )
     {
         var login = new LoginApi(cluster, logins, parts.Pages);
         var schema = new SchemaApi(vitals.Database, vitals);
@@ -16,17 +21,23 @@ internal sealed class ConsoleApi
         [
             new Route("/api/v1/login", RequiredPermission.Nothing)
             {
-                Get = login.ReadAsync, Post = login.BeginAsync, Delete = login.EndAsync, PostReads = true,
+                Get = login.ReadAsync,
+                Post = login.BeginAsync,
+                Delete = login.EndAsync,
+                PostReads = true,
             },
             new Route("/api/v1/login/challenge", RequiredPermission.Nothing) { Get = login.ChallengeAsync },
             new Route("/api/v1/login/link", RequiredPermission.Login) { Post = login.LinkAsync, PostReads = true },
-            new Route("/api/v1/timeline",
-                RequiredPermission.Login) { Get = new TimelineApi(cluster, parts.Timeline).ListAsync },
+            new Route("/api/v1/timeline", RequiredPermission.Login)
+            {
+                Get = new TimelineApi(cluster, parts.Timeline).ListAsync,
+            },
             new Route("/api/v1/metrics/history", RequiredPermission.Login) { Get = history.ReadAsync },
             new Route("/api/v1/schema", RequiredPermission.Reading) { Get = schema.ReadAsync },
             new Route("/api/v1/statements", RequiredPermission.ReadingAll)
             {
-                NeedsToChange = RequiredPermission.Administrator, Get = statements.ListAsync,
+                NeedsToChange = RequiredPermission.Administrator,
+                Get = statements.ListAsync,
                 Delete = statements.ForgetAsync,
             },
             new Route("/api/v1/plan", RequiredPermission.Reading) { Post = schema.PlanAsync, PostReads = true },

@@ -11,13 +11,13 @@ internal sealed class ConsolePage(ConsoleFiles files)
     internal const string Root = "/ui";
 
     // The page has no inline script or style, loads nothing from other origins, and can't be framed.
-    private const string Policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
+    private const string Policy =
+        "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
         + "img-src 'self' data:; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
     private const string Forever = "public, max-age=31536000, immutable";
 
-    internal static bool IsAt(string path) =>
-        path == Root || path.StartsWith($"{Root}/", StringComparison.Ordinal);
+    internal static bool IsAt(string path) => path == Root || path.StartsWith($"{Root}/", StringComparison.Ordinal);
 
     /// <summary>Handles <c>GET</c> and <c>HEAD</c>.</summary>
     internal async Task ServeAsync(HttpContext context)
@@ -51,7 +51,8 @@ internal sealed class ConsolePage(ConsoleFiles files)
     private static async Task SendAsync(HttpContext context, ConsoleFile file, bool isFixed)
     {
         HttpResponse response = context.Response;
-        bool isPacked = context.Request.Headers.AcceptEncoding.ToString()
+        bool isPacked = context
+            .Request.Headers.AcceptEncoding.ToString()
             .Contains("gzip", StringComparison.OrdinalIgnoreCase);
         string tag = $"\"{file.Tag}{(isPacked ? "-gzip" : "")}\"";
         response.Headers.ETag = tag;

@@ -20,10 +20,12 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
     /// Returns the current user. An anonymous caller isn't an error, because the console needs to know whether to show
     /// its login form.
     /// </summary>
-    internal async Task ReadAsync(RequestContext exchange) => await RespondAsync(
-        exchange,
-        await logins.IdentifyObserverAsync(exchange.Http),
-        logins.IsOn ? EndOf(exchange.Request) : null);
+    internal async Task ReadAsync(RequestContext exchange) =>
+        await RespondAsync(
+            exchange,
+            await logins.IdentifyObserverAsync(exchange.Http),
+            logins.IsOn ? EndOf(exchange.Request) : null
+        );
 
     /// <summary>Accepts a username and password, a token or a login link, and sets a session cookie.</summary>
     internal async Task BeginAsync(RequestContext exchange)
@@ -37,18 +39,23 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
 
         Dictionary<string, string> said = ReadTexts(await exchange.ReadBodyAsync());
         DateTimeOffset? ends = null;
-        Caller? caller = said.Count == 1 && said.TryGetValue("link", out string? link) ? TakeLink(link)
+        Caller? caller =
+            said.Count == 1 && said.TryGetValue("link", out string? link) ? TakeLink(link)
             : said.Count == 1 && said.TryGetValue("token", out string? token)
                 ? await logins.IdentifyAsync(exchange.Http, token)
-            : said.Count == 2 && said.TryGetValue("name", out string? name)
-                && said.TryGetValue("password", out string? word)
+            : said.Count == 2
+            && said.TryGetValue("name", out string? name)
+            && said.TryGetValue("password", out string? word)
                 ? await logins.IdentifyAsync(exchange.Http, name, word)
             : throw new RequestRefusedException("the body has name and password, or token, or link");
         if (caller is null)
         {
-            await exchange.RespondAsync(StatusCodes.Status401Unauthorized, said.ContainsKey("link")
-                ? "this link was used already, or is older than five minutes; graft dashboard makes another one"
-                : "there is no such login, or it has another password");
+            await exchange.RespondAsync(
+                StatusCodes.Status401Unauthorized,
+                said.ContainsKey("link")
+                    ? "this link was used already, or is older than five minutes; graft dashboard makes another one"
+                    : "there is no such login, or it has another password"
+            );
             return;
         }
 
@@ -77,10 +84,12 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
     /// </summary>
     internal async Task LinkAsync(RequestContext exchange)
     {
-        (string Ticket, DateTimeOffset Expires)? link =
-            exchange.Caller.Login is null ? null : pages?.NewLink(exchange.Caller, EndOf(exchange.Request));
-        await exchange.RespondJsonAsync(json => JsonTree.Write(
-            json, new JsonObject { ["link"] = link?.Ticket, ["expires"] = TextOf(link?.Expires) }));
+        (string Ticket, DateTimeOffset Expires)? link = exchange.Caller.Login is null
+            ? null
+            : pages?.NewLink(exchange.Caller, EndOf(exchange.Request));
+        await exchange.RespondJsonAsync(json =>
+            JsonTree.Write(json, new JsonObject { ["link"] = link?.Ticket, ["expires"] = TextOf(link?.Expires) })
+        );
     }
 
     /// <summary>
@@ -88,25 +97,29 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
     /// </summary>
     internal async Task ChallengeAsync(RequestContext exchange)
     {
-        (LoginKind kind, string name) = exchange.Parameters.Find("token") is { } id
-            ? (LoginKind.Token, id)
+        (LoginKind kind, string name) =
+            exchange.Parameters.Find("token") is { } id ? (LoginKind.Token, id)
             : exchange.Parameters.Find("secret") is { } secret ? (LoginKind.Secret, secret)
             : (LoginKind.User, exchange.Parameters.Find("user") ?? "");
         if (Encoding.UTF8.GetByteCount(name) > Login.NameBytesMax)
         {
-            throw new RequestRefusedException(
-                $"a name has up to {Login.NameBytesMax} bytes");
+            throw new RequestRefusedException($"a name has up to {Login.NameBytesMax} bytes");
         }
 
         exchange.SetHeader("Cache-Control", "no-store");
         (byte[] nonce, Verifier verifier) = await logins.ChallengeAsync(new Login(kind, name, 0), exchange.Aborted);
-        await exchange.RespondJsonAsync(json => JsonTree.Write(json, new JsonObject
-        {
-            ["required"] = logins.IsOn,
-            ["nonce"] = Convert.ToBase64String(nonce),
-            ["salt"] = Convert.ToBase64String(verifier.Salt.Span),
-            ["iterations"] = verifier.Iterations,
-        }));
+        await exchange.RespondJsonAsync(json =>
+            JsonTree.Write(
+                json,
+                new JsonObject
+                {
+                    ["required"] = logins.IsOn,
+                    ["nonce"] = Convert.ToBase64String(nonce),
+                    ["salt"] = Convert.ToBase64String(verifier.Salt.Span),
+                    ["iterations"] = verifier.Iterations,
+                }
+            )
+        );
     }
 
     // Returns the session cookie's expiry, if the request authenticated with a cookie.
@@ -116,30 +129,38 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
     private CookieAuthentication RequireConsole(RequestContext exchange) =>
         pages is null
             ? throw new RequestRefusedException(
-                StatusCodes.Status403Forbidden, "the console of this node is switched off")
-        : CookieAuthentication.IsOfConsole(exchange.Request) ? pages
-            : throw new RequestRefusedException(
                 StatusCodes.Status403Forbidden,
-                $"this is for browsers, and needs the header {CookieAuthentication.Header}; "
-                    + "others send their login with each request");
+                "the console of this node is switched off"
+            )
+        : CookieAuthentication.IsOfConsole(exchange.Request) ? pages
+        : throw new RequestRefusedException(
+            StatusCodes.Status403Forbidden,
+            $"this is for browsers, and needs the header {CookieAuthentication.Header}; "
+                + "others send their login with each request"
+        );
 
     private Task RespondAsync(RequestContext exchange, Caller? caller, DateTimeOffset? expires)
     {
         exchange.SetHeader("Cache-Control", "no-store");
         var permissions = new JsonArray([.. (caller?.Rights.Names ?? []).Select(static name => (JsonNode)name)]);
-        return exchange.RespondJsonAsync(json => JsonTree.Write(json, new JsonObject
-        {
-            ["required"] = logins.IsOn,
-            ["name"] = logins.IsOn ? caller?.Name : null,
-            ["permissions"] = permissions,
-            ["admin"] = caller?.Rights.IsAdministrator ?? false,
-            ["read_only"] = cluster.Options.ConsoleMode == ConsoleMode.ReadOnly,
-            ["expires"] = TextOf(expires),
-            ["cluster"] = caller is null ? null : cluster.Node.Cluster.ToString(),
-            ["node"] = caller is null ? null : cluster.Node.Id.ToString(),
-            ["node_name"] = caller is null ? null : cluster.Options.Name,
-            ["version"] = NodeHealthCollector.Version,
-        }));
+        return exchange.RespondJsonAsync(json =>
+            JsonTree.Write(
+                json,
+                new JsonObject
+                {
+                    ["required"] = logins.IsOn,
+                    ["name"] = logins.IsOn ? caller?.Name : null,
+                    ["permissions"] = permissions,
+                    ["admin"] = caller?.Rights.IsAdministrator ?? false,
+                    ["read_only"] = cluster.Options.ConsoleMode == ConsoleMode.ReadOnly,
+                    ["expires"] = TextOf(expires),
+                    ["cluster"] = caller is null ? null : cluster.Node.Cluster.ToString(),
+                    ["node"] = caller is null ? null : cluster.Node.Id.ToString(),
+                    ["node_name"] = caller is null ? null : cluster.Options.Name,
+                    ["version"] = NodeHealthCollector.Version,
+                }
+            )
+        );
     }
 
     private static Dictionary<string, string> ReadTexts(ReadOnlyMemory<byte> body)

@@ -30,9 +30,9 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
         var tree = new SchemaTree(answer, exchange.Caller.Rights);
         if (exchange.Parameters.Has("sizes"))
         {
-            var sizes = new TableSizes(
-                tree.Tables,
-                (questions, time) => QueryAsync(exchange, questions, time, exchange.Caller.UserOfReads));
+            var sizes = new TableSizes(tree.Tables, (questions, time) =>
+                QueryAsync(exchange, questions, time, exchange.Caller.UserOfReads)
+            );
             await sizes.AddAsync();
             tree.Bytes = ((await vitals.ReadAsync()).DatabaseBytes, true);
         }
@@ -49,18 +49,27 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
         string sql = JsonTree.ReadOnlyText(await exchange.ReadBodyAsync(), "sql")
             ?? throw new RequestRefusedException("the body is {\"sql\":\"SELECT …\"}");
         SqlDescription description = await database.DescribeAsync(
-            new SqlStatement(sql), exchange.Caller.UserOfReads, exchange.Asker, exchange.Timeout, exchange.Aborted);
+            new SqlStatement(sql),
+            exchange.Caller.UserOfReads,
+            exchange.Asker,
+            exchange.Timeout,
+            exchange.Aborted
+        );
         JsonObject answer = description.Failure is { } failure
             ? new JsonObject { ["error"] = failure.Message }
-            : PlanOf(await QueryAsync(
-                exchange,
-                [
-                    new SqlStatement(
-                        description.IsExplain ? sql : Explain + sql,
-                        [.. description.Parameters.Select(NothingFor)]),
-                ],
-                exchange.Timeout,
-                exchange.Caller.UserOfReads));
+            : PlanOf(
+                await QueryAsync(
+                    exchange,
+                    [
+                        new SqlStatement(
+                            description.IsExplain ? sql : Explain + sql,
+                            [.. description.Parameters.Select(NothingFor)]
+                        ),
+                    ],
+                    exchange.Timeout,
+                    exchange.Caller.UserOfReads
+                )
+            );
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
     }
 
@@ -78,17 +87,26 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
         for (int row = 0; row < rows.Count; row++)
         {
             ReadOnlySpan<SqlValue> step = rows[row];
-            steps.Add((JsonNode)new JsonObject
-            {
-                ["id"] = step[0].Integer, ["parent"] = step[1].Integer, ["detail"] = step[3].Text,
-            });
+            steps.Add(
+                (JsonNode)
+                    new JsonObject
+                    {
+                        ["id"] = step[0].Integer,
+                        ["parent"] = step[1].Integer,
+                        ["detail"] = step[3].Text,
+                    }
+            );
         }
 
         return new JsonObject { ["plan"] = steps };
     }
 
     private async Task<SqlAnswer> QueryAsync(
-        RequestContext exchange, IReadOnlyList<SqlStatement> questions, TimeSpan time, string? user)
+        RequestContext exchange,
+        IReadOnlyList<SqlStatement> questions,
+        TimeSpan time,
+        string? user
+    )
     {
         var query = new SqlQuery(questions)
         {
@@ -99,7 +117,12 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
             AnswerBytesMax = AnswerBytesMax,
         };
         SqlRead read = await database.QueryAsync(
-            query, static () => AnswerBytesMax, ReadConsistency.Local, exchange.Timeout, exchange.Aborted);
+            query,
+            static () => AnswerBytesMax,
+            ReadConsistency.Local,
+            exchange.Timeout,
+            exchange.Aborted
+        );
         return read.Answer;
     }
 }

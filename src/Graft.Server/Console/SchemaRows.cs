@@ -22,12 +22,16 @@ internal readonly record struct SchemaRows(SqlRows? Of, int First, int End)
         for (int first = First, end; first < End; first = end)
         {
             string value = TextAt(first, column);
-            for (end = first + 1; end < End && TextAt(end, column) == value;)
+            for (end = first + 1; end < End && TextAt(end, column) == value; )
             {
                 end++;
             }
 
-            yield return this with { First = first, End = end };
+            yield return this with
+            {
+                First = first,
+                End = end,
+            };
         }
     }
 

@@ -10,7 +10,14 @@ namespace Graft.Server;
 internal sealed class SchemaTree
 {
     private static readonly string[] QueryNames =
-        ["tables", "SQL texts", "columns of tables", "columns of views", "foreign keys", "indexes"];
+    [
+        "tables",
+        "SQL texts",
+        "columns of tables",
+        "columns of views",
+        "foreign keys",
+        "indexes",
+    ];
 
     private readonly Dictionary<string, SchemaTable> _tables = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<string, SqlValue> _indexes = new(StringComparer.Ordinal);
@@ -68,22 +75,28 @@ internal sealed class SchemaTree
     /// </summary>
     internal static IReadOnlyList<SqlStatement> Queries { get; } =
     [
-        new("""
+        new(
+            """
             SELECT name, type, wr, strict FROM pragma_table_list
             WHERE schema = 'main' AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name
-            """),
+            """
+        ),
         new("SELECT type, name, tbl_name, sql FROM sqlite_schema ORDER BY name"),
         new(Columns("table")),
         new(Columns("view")),
-        new("""
+        new(
+            """
             SELECT m.name, f.id, f."table", f."from", f."to", f.on_update, f.on_delete
             FROM sqlite_schema m, pragma_foreign_key_list(m.name) f WHERE m.type = 'table' ORDER BY 1, 2, f.seq
-            """),
-        new("""
+            """
+        ),
+        new(
+            """
             SELECT m.name, l.name, l."unique", l.origin, l.partial, i.name
             FROM sqlite_schema m, pragma_index_list(m.name) l, pragma_index_xinfo(l.name) i
             WHERE m.type = 'table' AND i.key ORDER BY 1, 2, i.seqno
-            """),
+            """
+        ),
     ];
 
     /// <summary>A hash that changes whenever the schema does.</summary>
@@ -117,10 +130,11 @@ internal sealed class SchemaTree
         json.EndObject();
     }
 
-    private static string Columns(string type) => $"""
-        SELECT m.name, c.name, c.type, c."notnull", c.dflt_value, c.pk, c.hidden
-        FROM sqlite_schema m, pragma_table_xinfo(m.name) c WHERE m.type = '{type}' ORDER BY 1, c.cid
-        """;
+    private static string Columns(string type) =>
+        $"""
+            SELECT m.name, c.name, c.type, c."notnull", c.dflt_value, c.pk, c.hidden
+            FROM sqlite_schema m, pragma_table_xinfo(m.name) c WHERE m.type = '{type}' ORDER BY 1, c.cid
+            """;
 
     private void AddTexts(SchemaRows schema)
     {

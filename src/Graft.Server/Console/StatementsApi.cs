@@ -24,7 +24,8 @@ internal sealed class StatementsApi(ISqlDatabase database)
             "last" => static cost => cost.Last.Ticks,
             _ => throw new RequestRefusedException("order is total, p99, count or last"),
         };
-        IEnumerable<SqlStatementCost> costs = (database.Machine?.ReadStatementCosts() ?? []).OrderByDescending(weight)
+        IEnumerable<SqlStatementCost> costs = (database.Machine?.ReadStatementCosts() ?? [])
+            .OrderByDescending(weight)
             .Take((int)Math.Min(exchange.Parameters.Count("count") ?? CountDefault, int.MaxValue));
         var answer = new JsonObject
         {
@@ -41,16 +42,17 @@ internal sealed class StatementsApi(ISqlDatabase database)
         return ListAsync(exchange);
     }
 
-    private static JsonObject Describe(SqlStatementCost cost) => new()
-    {
-        ["sql"] = cost.Sql,
-        ["writes"] = cost.IsWrite,
-        ["count"] = cost.Count,
-        ["total"] = cost.Total.TotalSeconds,
-        ["median"] = cost.Median.TotalSeconds,
-        ["p99"] = cost.Slow.TotalSeconds,
-        ["longest"] = cost.Longest.TotalSeconds,
-        ["rows"] = cost.Rows,
-        ["last"] = cost.Last.ToString("O", CultureInfo.InvariantCulture),
-    };
+    private static JsonObject Describe(SqlStatementCost cost) =>
+        new()
+        {
+            ["sql"] = cost.Sql,
+            ["writes"] = cost.IsWrite,
+            ["count"] = cost.Count,
+            ["total"] = cost.Total.TotalSeconds,
+            ["median"] = cost.Median.TotalSeconds,
+            ["p99"] = cost.Slow.TotalSeconds,
+            ["longest"] = cost.Longest.TotalSeconds,
+            ["rows"] = cost.Rows,
+            ["last"] = cost.Last.ToString("O", CultureInfo.InvariantCulture),
+        };
 }

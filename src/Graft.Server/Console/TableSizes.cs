@@ -9,7 +9,9 @@ namespace Graft.Server;
 /// <param name="tables">The tables whose sizes are filled in.</param>
 /// <param name="ask">Runs queries with a time limit.</param>
 internal sealed class TableSizes(
-    IEnumerable<SchemaTable> tables, Func<IReadOnlyList<SqlStatement>, TimeSpan, Task<SqlAnswer>> ask)
+    IEnumerable<SchemaTable> tables,
+    Func<IReadOnlyList<SqlStatement>, TimeSpan, Task<SqlAnswer>> ask
+)
 {
     // This many rows can be counted in a few milliseconds.
     private const long QuickMax = 50_000;
@@ -24,17 +26,20 @@ internal sealed class TableSizes(
 
     internal async Task AddAsync()
     {
-        long?[] rows = await QueryAsync(_tables, static table => string.Create(
-            CultureInfo.InvariantCulture,
-            $"SELECT count(*) FROM (SELECT 1 FROM {Quoted(table)} LIMIT {QuickMax + 1})"));
+        long?[] rows = await QueryAsync(_tables, static table =>
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"SELECT count(*) FROM (SELECT 1 FROM {Quoted(table)} LIMIT {QuickMax + 1})"
+            )
+        );
         long?[] bytes = await QueryAsync(_tables, BytesOf);
         SchemaTable[] large = [.. _tables.Where((_, at) => rows[at] > QuickMax)];
         long?[] counts = await QueryAsync(large, static table => $"SELECT count(*) FROM {Quoted(table)}");
 
         // If a table couldn't be counted in time, use its rowid range as an upper bound.
-        long?[] spans = await QueryAsync(large, static table => table.HasNoRowId
-            ? "SELECT NULL"
-            : $"SELECT max(rowid) - min(rowid) + 1 FROM {Quoted(table)}");
+        long?[] spans = await QueryAsync(large, static table =>
+            table.HasNoRowId ? "SELECT NULL" : $"SELECT max(rowid) - min(rowid) + 1 FROM {Quoted(table)}"
+        );
         for (int at = 0; at < _tables.Length; at++)
         {
             int among = Array.IndexOf(large, _tables[at]);
@@ -55,7 +60,8 @@ internal sealed class TableSizes(
         string sample = $"SELECT {string.Join(", ", columns)} FROM {Quoted(table)} LIMIT {SampleRows}";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"SELECT CAST(avg({length}) AS INTEGER) + {columns.Length + RowBytes} FROM ({sample})");
+            $"SELECT CAST(avg({length}) AS INTEGER) + {columns.Length + RowBytes} FROM ({sample})"
+        );
     }
 
     private async Task<long?[]> QueryAsync(SchemaTable[] about, Func<SchemaTable, string> question)

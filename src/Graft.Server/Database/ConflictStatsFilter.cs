@@ -19,6 +19,9 @@ internal static class ConflictStatsFilter
             shown[name] = shown.GetValueOrDefault(name) + conflicts;
         }
 
-        return counts with { ConflictsByTable = shown };
+        return counts with
+        {
+            ConflictsByTable = shown,
+        };
     }
 }

@@ -17,8 +17,10 @@ namespace Graft.Server;
 /// <param name="timeout">How long a write waits in the queue unless it specifies a timeout.</param>
 /// <param name="time">The clock.</param>
 internal sealed class ExpensiveWriteScheduler(
-    Func<ReadOnlyMemory<byte>, bool> tookLong, TimeSpan timeout, TimeProvider time)
-    : IWriteTurns
+    Func<ReadOnlyMemory<byte>, bool> tookLong,
+    TimeSpan timeout,
+    TimeProvider time
+) : IWriteTurns
 {
     private const int RequestsMax = 1024;
 
@@ -62,7 +64,11 @@ internal sealed class ExpensiveWriteScheduler(
     }
 
     public async ValueTask<IDisposable> EnterAsync(
-        ReadOnlyMemory<byte> command, Hello? caller, TimeSpan wait, CancellationToken cancellation)
+        ReadOnlyMemory<byte> command,
+        Hello? caller,
+        TimeSpan wait,
+        CancellationToken cancellation
+    )
     {
         using var late = new CancellationTokenSource(wait > TimeSpan.Zero ? wait : timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellation);
@@ -75,8 +81,8 @@ internal sealed class ExpensiveWriteScheduler(
             throw new OverloadedException("other writes that take long are under way", Pause);
         }
 
-        bool isUsual = SqlWire.StepBudgetOf(command, out LogIndex parts) <= SqlRequest.DefaultStepBudget
-            && parts == default;
+        bool isUsual =
+            SqlWire.StepBudgetOf(command, out LogIndex parts) <= SqlRequest.DefaultStepBudget && parts == default;
         return new Turn(this, time.GetTimestamp(), isUsual ? ShortDelayMax : DelayMax);
     }
 
@@ -90,7 +96,8 @@ internal sealed class ExpensiveWriteScheduler(
 
         IPAddress? address = IPEndPoint.TryParse(caller.RemoteName, out IPEndPoint? place) ? place.Address : null;
         return caller.Node is { } node
-            ? node.ToString() : $"{caller.Login?.Name} {LoginThrottle.AddressKeyOf(address)}";
+            ? node.ToString()
+            : $"{caller.Login?.Name} {LoginThrottle.AddressKeyOf(address)}";
     }
 
     private bool IsEndOfLong(LogIndex parts, bool isLong)

@@ -52,7 +52,8 @@ internal interface ISqlDatabase
         Func<int> answerBytesMax,
         ReadConsistency consistency,
         TimeSpan timeout,
-        CancellationToken cancellation);
+        CancellationToken cancellation
+    );
 
     /// <summary>Describes a statement without running it. See <see cref="SqliteDatabase.DescribeAsync"/>.</summary>
     ValueTask<SqlDescription> DescribeAsync(
@@ -60,8 +61,8 @@ internal interface ISqlDatabase
         string? user,
         (string User, string Address) asker,
         TimeSpan timeout,
-        CancellationToken cancellation) =>
-        throw new NotSupportedException("This database describes no statements.");
+        CancellationToken cancellation
+    ) => throw new NotSupportedException("This database describes no statements.");
 
     /// <summary>Returns the current accounts, including every change acknowledged before the call.</summary>
     ValueTask<AccountList> AccountsAsync(TimeSpan timeout, CancellationToken cancellation);
@@ -69,17 +70,32 @@ internal interface ISqlDatabase
     /// <summary>
     /// Runs a query on this node and streams the result in chunks. See <see cref="SqliteDatabase.StreamAsync"/>.
     /// </summary>
-    ValueTask<SqlStream> StreamAsync(SqlQuery query, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellation);
+    ValueTask<SqlStream> StreamAsync(
+        SqlQuery query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    );
 
     /// <summary>Replaces the database. See <see cref="SqliteDatabase.LoadAsync"/>.</summary>
     ValueTask<SqlWritten> LoadAsync(
-        CommandSender? sender, Stream source, TimeSpan lifetime, IProgress<long> progress,
-        CancellationToken cancellation);
+        CommandSender? sender,
+        Stream source,
+        TimeSpan lifetime,
+        IProgress<long> progress,
+        CancellationToken cancellation
+    );
 
     /// <summary>Executes a long SQL script. See <see cref="SqliteDatabase.RunAsync"/>.</summary>
     ValueTask<SqlWritten> RunAsync(
-        CommandSender? sender, Stream sql, long stepBudget, TimeSpan lifetime, WriteOptions options,
-        IProgress<long> progress, CancellationToken cancellation);
+        CommandSender? sender,
+        Stream sql,
+        long stepBudget,
+        TimeSpan lifetime,
+        WriteOptions options,
+        IProgress<long> progress,
+        CancellationToken cancellation
+    );
 
     /// <summary>Writes a copy of this node's database. See <see cref="SqliteStateMachine.BackupAsync"/>.</summary>
     ValueTask BackupAsync(Stream target, bool vacuum, CancellationToken cancellation);

@@ -9,31 +9,52 @@ namespace Graft.Server;
 /// </summary>
 internal sealed class NoDatabase : ISqlDatabase
 {
-    private static RequestRefusedException Refusal => new(StatusCodes.Status501NotImplemented, "this cluster's state machine is no database");
+    private static RequestRefusedException Refusal =>
+        new(StatusCodes.Status501NotImplemented, "this cluster's state machine is no database");
 
-    public ValueTask<SqlWritten> ExecuteAsync(SqlRequest request, WriteOptions options, CancellationToken cancellation) => throw Refusal;
+    public ValueTask<SqlWritten> ExecuteAsync(
+        SqlRequest request,
+        WriteOptions options,
+        CancellationToken cancellation
+    ) => throw Refusal;
 
     public ValueTask<SqlRead> QueryAsync(
         SqlQuery query,
         Func<int> answerBytesMax,
         ReadConsistency consistency,
         TimeSpan timeout,
-        CancellationToken cancellation) =>
-        throw Refusal;
+        CancellationToken cancellation
+    ) => throw Refusal;
 
     public ValueTask<AccountList> AccountsAsync(TimeSpan timeout, CancellationToken cancellation) => throw Refusal;
 
-    public ValueTask<SqlStream> StreamAsync(SqlQuery query, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellation) => throw Refusal;
+    public ValueTask<SqlStream> StreamAsync(
+        SqlQuery query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    ) => throw Refusal;
 
     public ValueTask<SqlWritten> LoadAsync(
-        CommandSender? sender, Stream source, TimeSpan lifetime, IProgress<long> progress,
-        CancellationToken cancellation) => throw Refusal;
+        CommandSender? sender,
+        Stream source,
+        TimeSpan lifetime,
+        IProgress<long> progress,
+        CancellationToken cancellation
+    ) => throw Refusal;
 
     public ValueTask<SqlWritten> RunAsync(
-        CommandSender? sender, Stream sql, long stepBudget, TimeSpan lifetime, WriteOptions options,
-        IProgress<long> progress, CancellationToken cancellation) => throw Refusal;
+        CommandSender? sender,
+        Stream sql,
+        long stepBudget,
+        TimeSpan lifetime,
+        WriteOptions options,
+        IProgress<long> progress,
+        CancellationToken cancellation
+    ) => throw Refusal;
 
     public ValueTask BackupAsync(Stream target, bool vacuum, CancellationToken cancellation) => throw Refusal;
 
-    public ValueTask DumpAsync(Stream target, IReadOnlyCollection<string> tables, CancellationToken cancellation) => throw Refusal;
+    public ValueTask DumpAsync(Stream target, IReadOnlyCollection<string> tables, CancellationToken cancellation) =>
+        throw Refusal;
 }

@@ -47,16 +47,18 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
     public SqlTransaction? FindTransaction(ulong id, string asker, string? user) =>
         database.FindTransaction(id, asker, user);
 
-    public TransactionCounts? SharedTransactions => database.Machine.OpenTransactions.For(
-        table => database.Machine.Accounts.Accounts.Values.All(
-            account => account.Rights.May(TableAccess.Read, table)));
+    public TransactionCounts? SharedTransactions =>
+        database.Machine.OpenTransactions.For(table =>
+            database.Machine.Accounts.Accounts.Values.All(account => account.Rights.May(TableAccess.Read, table))
+        );
 
     public ValueTask<SqlRead> QueryAsync(
         SqlQuery query,
         Func<int> answerBytesMax,
         ReadConsistency consistency,
         TimeSpan timeout,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         ValueTask<SqlRead> begun;
         using (InlineWork.GatherIfServing())
@@ -72,8 +74,8 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
         string? user,
         (string User, string Address) asker,
         TimeSpan timeout,
-        CancellationToken cancellation) =>
-        database.DescribeAsync(statement, user, asker, timeout, cancellation);
+        CancellationToken cancellation
+    ) => database.DescribeAsync(statement, user, asker, timeout, cancellation);
 
     public async ValueTask<AccountList> AccountsAsync(TimeSpan timeout, CancellationToken cancellation)
     {
@@ -81,18 +83,30 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
         return database.Machine.Accounts;
     }
 
-    public ValueTask<SqlStream> StreamAsync(SqlQuery query, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellation) =>
-        database.StreamAsync(query, consistency, timeout, cancellation);
+    public ValueTask<SqlStream> StreamAsync(
+        SqlQuery query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    ) => database.StreamAsync(query, consistency, timeout, cancellation);
 
     public ValueTask<SqlWritten> LoadAsync(
-        CommandSender? sender, Stream source, TimeSpan lifetime, IProgress<long> progress,
-        CancellationToken cancellation) =>
-        database.LoadForAsync(sender, source, lifetime, progress, cancellation);
+        CommandSender? sender,
+        Stream source,
+        TimeSpan lifetime,
+        IProgress<long> progress,
+        CancellationToken cancellation
+    ) => database.LoadForAsync(sender, source, lifetime, progress, cancellation);
 
     public ValueTask<SqlWritten> RunAsync(
-        CommandSender? sender, Stream sql, long stepBudget, TimeSpan lifetime, WriteOptions options,
-        IProgress<long> progress, CancellationToken cancellation) =>
-        database.RunForAsync(sender, sql, stepBudget, lifetime, options, progress, cancellation);
+        CommandSender? sender,
+        Stream sql,
+        long stepBudget,
+        TimeSpan lifetime,
+        WriteOptions options,
+        IProgress<long> progress,
+        CancellationToken cancellation
+    ) => database.RunForAsync(sender, sql, stepBudget, lifetime, options, progress, cancellation);
 
     public ValueTask BackupAsync(Stream target, bool vacuum, CancellationToken cancellation) =>
         database.Machine.BackupAsync(target, vacuum, cancellation);
@@ -103,13 +117,21 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
     // These two are separate methods so that other writes don't allocate a closure.
     private ValueTask<SqlWritten> ExecuteOnceGuardedAsync(SqlRequest request, CancellationToken cancellation) =>
         _inserts.ExecuteAsync(
-            request, default, left => database.ExecuteOnceAsync(request, left, cancellation), cancellation);
+            request,
+            default,
+            left => database.ExecuteOnceAsync(request, left, cancellation),
+            cancellation
+        );
 
     private ValueTask<SqlWritten> ExecuteGuardedAsync(
-        SqlRequest request, WriteOptions options, CancellationToken cancellation) =>
+        SqlRequest request,
+        WriteOptions options,
+        CancellationToken cancellation
+    ) =>
         _inserts.ExecuteAsync(
             request,
             options.Timeout,
             left => database.ExecuteAsync(request, options with { Timeout = left }, cancellation),
-            cancellation);
+            cancellation
+        );
 }

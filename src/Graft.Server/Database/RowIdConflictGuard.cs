@@ -21,7 +21,8 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database)
     /// A write with a session sequence number is excluded, because its retry must get the result cached by the log.
     /// </remarks>
     internal bool ShouldHandle(SqlRequest request, WriteOptions options) =>
-        options is { Session: 0, IsLocalOnly: false } && request.StepBudget <= SqlRequest.DefaultStepBudget
+        options is { Session: 0, IsLocalOnly: false }
+        && request.StepBudget <= SqlRequest.DefaultStepBudget
         && database.Machine.MayTakeOpenIds(request);
 
     /// <summary>Runs a write as a transaction. If that has no effect, sends the write unchanged.</summary>
@@ -33,13 +34,15 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database)
         SqlRequest request,
         TimeSpan timeout,
         Func<TimeSpan, ValueTask<SqlWritten>> send,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         var deadline = new Deadline(database.Machine.Time, timeout);
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         while (Interlocked.CompareExchange(ref _running, ended.Task, null) is { } other)
         {
-            await other.WaitAsync(deadline.WaitLimit, database.Machine.Time, cancellation)
+            await other
+                .WaitAsync(deadline.WaitLimit, database.Machine.Time, cancellation)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
             // Check again: the other insert may have failed or targeted another table.
@@ -66,7 +69,10 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database)
     // Returns null if nothing took effect. On an error the write is sent unchanged, so that the client gets the usual
     // error response.
     private async ValueTask<SqlWritten?> TryAsTransactionAsync(
-        SqlRequest request, Deadline deadline, CancellationToken cancellation)
+        SqlRequest request,
+        Deadline deadline,
+        CancellationToken cancellation
+    )
     {
         bool isSent = false;
         try
@@ -77,8 +83,11 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database)
                 Sender = request.Sender,
                 StepBudget = request.StepBudget,
             };
-            await using SqlTransaction transaction =
-                await database.BeginAsync(options, deadline.WaitLimit, cancellation);
+            await using SqlTransaction transaction = await database.BeginAsync(
+                options,
+                deadline.WaitLimit,
+                cancellation
+            );
             int answerBytesMax = Math.Min(request.AnswerBytesMax, SqlRequest.DefaultAnswerBytesMax);
             SqlAnswer answer = await transaction.ExecuteAsync(request, answerBytesMax, cancellation);
             if (answer.FirstFailure is not null)

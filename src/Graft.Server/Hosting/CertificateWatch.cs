@@ -29,9 +29,11 @@ internal sealed class CertificateWatch(Func<DateTimeOffset?> find, TimeProvider 
         if (find() is { } end && end - now < Notice)
         {
             string day = end.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture);
-            warn(end > now
-                ? $"The certificate of this node, or the authority that it trusts, ends at {day} UTC. From then on no node and no client can connect. Put new files in the place of the old ones; no restart is needed."
-                : $"The certificate of this node, or the authority that it trusts, has ended at {day} UTC. Nobody can connect until there are new files in the place of the old ones.");
+            warn(
+                end > now
+                    ? $"The certificate of this node, or the authority that it trusts, ends at {day} UTC. From then on no node and no client can connect. Put new files in the place of the old ones; no restart is needed."
+                    : $"The certificate of this node, or the authority that it trusts, has ended at {day} UTC. Nobody can connect until there are new files in the place of the old ones."
+            );
         }
     }
 }

@@ -43,19 +43,27 @@ public sealed partial class GraftServer
 
         // With TLS, native protocol clients and other nodes also count against the unsettled limit.
         var guests = new ConnectionLimiter(
-            OpenFiles.Share(_options.HttpConnectionsMax, part: 2), unsettled: OpenFiles.Share(UnsettledMax, part: 4));
-        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
-        {
-            kestrel.AddServerHeader = false;
-            RequestLimits.Set(kestrel.Limits, _options.RequestBytesMax);
-            kestrel.Listen(ip, _options.Listen.Port, listen => ConfigureListener(listen, port, guests, http2));
-            kestrel.Listen(http2.Endpoint, static listen => listen.Protocols = HttpProtocols.Http2);
-        });
+            OpenFiles.Share(_options.HttpConnectionsMax, part: 2),
+            unsettled: OpenFiles.Share(UnsettledMax, part: 4)
+        );
+        builder
+            .WebHost.UseKestrelCore()
+            .UseKestrelHttpsConfiguration()
+            .ConfigureKestrel(kestrel =>
+            {
+                kestrel.AddServerHeader = false;
+                RequestLimits.Set(kestrel.Limits, _options.RequestBytesMax);
+                kestrel.Listen(ip, _options.Listen.Port, listen => ConfigureListener(listen, port, guests, http2));
+                kestrel.Listen(http2.Endpoint, static listen => listen.Protocols = HttpProtocols.Http2);
+            });
         builder.Services.AddSingleton<IConnectionListenerFactory>(http2);
-        builder.Services.AddSingleton<IConnectionListenerFactory>(services => _options.Tls is null
-            ? new MultiplexingListener(
-                port, services.GetRequiredService<IMemoryPoolFactory<byte>>(), guests, () => _gate.IsQuiet)
-            : new ThrottledListener(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services), guests));
+        builder.Services.AddSingleton<IConnectionListenerFactory>(services =>
+            _options.Tls is null
+                ? new MultiplexingListener(port, services.GetRequiredService<IMemoryPoolFactory<byte>>(), guests, () =>
+                    _gate.IsQuiet
+                )
+                : new ThrottledListener(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services), guests)
+        );
 
         WebApplication web = builder.Build();
         web.UseWhen(IsUpgrade, static upgraded => upgraded.UseWebSockets());
@@ -68,39 +76,49 @@ public sealed partial class GraftServer
         context.Request.Headers.Upgrade.Count > 0 || HttpMethods.IsConnect(context.Request.Method);
 
     private void ConfigureListener(
-        ListenOptions listen, SharedPort port, ConnectionLimiter guests, PriorKnowledge http2)
+        ListenOptions listen,
+        SharedPort port,
+        ConnectionLimiter guests,
+        PriorKnowledge http2
+    )
     {
         listen.Use(next => connection => guests.ServeAsync(connection, next));
         ConnectionDelegate? divided = null;
         if (_options.Tls is { AllowsPlain: true })
         {
-            listen.Use(secured => async context =>
-            {
-                if (await SharedPort.BeginsTlsAsync(context) is false)
+            listen.Use(secured =>
+                async context =>
                 {
-                    _plain.Record(context.RemoteEndPoint);
-                    await divided!(context);
+                    if (await SharedPort.BeginsTlsAsync(context) is false)
+                    {
+                        _plain.Record(context.RemoteEndPoint);
+                        await divided!(context);
+                    }
+                    else
+                    {
+                        await secured(context);
+                    }
                 }
-                else
-                {
-                    await secured(context);
-                }
-            });
+            );
         }
 
         if (_options.Tls is not null)
         {
-            listen.UseHttps(new TlsHandshakeCallbackOptions
-            {
-                OnConnection = _ => ValueTask.FromResult(port.ReadServerAuthentication()),
-            });
+            listen.UseHttps(
+                new TlsHandshakeCallbackOptions
+                {
+                    OnConnection = _ => ValueTask.FromResult(port.ReadServerAuthentication()),
+                }
+            );
         }
 
         var heads = new HeaderMemoryBudget(UnauthenticatedLimits.HeadsBytesMax);
-        listen.Use((ConnectionDelegate http) => divided = context =>
-            port.DispatchAsync(
-                context,
-                plain =>
-                    HeaderAccountingReader.ServeAsync(plain, heads, counted => http2.DispatchAsync(counted, http))));
+        listen.Use(
+            (ConnectionDelegate http) =>
+                divided = context =>
+                    port.DispatchAsync(context, plain =>
+                        HeaderAccountingReader.ServeAsync(plain, heads, counted => http2.DispatchAsync(counted, http))
+                    )
+        );
     }
 }

@@ -54,7 +54,11 @@ public sealed partial class GraftServer : IAsyncDisposable
 
     private GraftServer(ServerOptions options, SharedPort port, IPAddress ip)
     {
-        (_options, _gate, _plain) = (options, new RequestGate(options), new PlaintextClientTracker(TimeProvider.System, Warn));
+        (_options, _gate, _plain) = (
+            options,
+            new RequestGate(options),
+            new PlaintextClientTracker(TimeProvider.System, Warn)
+        );
         _secrets = options.SecretFile is { } path ? new SecretFile(path, TimeProvider.System, LogSecrets) : null;
         _console = options.ConsoleMode == ConsoleMode.Off ? null : new ConsolePage(ConsoleFiles.Current);
         _web = Build(port, ip);
@@ -65,7 +69,11 @@ public sealed partial class GraftServer : IAsyncDisposable
 
     /// <summary>The replicated database, for direct access without HTTP.</summary>
     /// <exception cref="InvalidOperationException">The server was started with a different state machine.</exception>
-    public SqliteDatabase Database => _database ?? throw new InvalidOperationException("This server was started with ServerOptions.StateMachine, and has no database.");
+    public SqliteDatabase Database =>
+        _database
+        ?? throw new InvalidOperationException(
+            "This server was started with ServerOptions.StateMachine, and has no database."
+        );
 
     /// <summary>
     /// The address at which clients and other nodes reach this server: the advertised address, or else the listen
@@ -107,13 +115,25 @@ public sealed partial class GraftServer : IAsyncDisposable
     /// <param name="cancellation">Cancels startup.</param>
     /// <inheritdoc cref="StartAsync(ServerOptions, CancellationToken)"/>
     internal static async Task<GraftServer> StartAsync(
-        ServerOptions options, ServerParts parts, CancellationToken cancellation)
+        ServerOptions options,
+        ServerParts parts,
+        CancellationToken cancellation
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate(hasDisk: false);
         if (options.StateMachine is { } other)
         {
-            return await StartAsync(options, new ServerDependencies { Disk = options.Disk, Machine = other, Database = static _ => new NoDatabase() }, cancellation);
+            return await StartAsync(
+                options,
+                new ServerDependencies
+                {
+                    Disk = options.Disk,
+                    Machine = other,
+                    Database = static _ => new NoDatabase(),
+                },
+                cancellation
+            );
         }
 
         var machine = new SqliteStateMachine(options.SqliteOptions() with { TracksRebuild = true });
@@ -171,7 +191,11 @@ public sealed partial class GraftServer : IAsyncDisposable
     /// <param name="seams">The server's dependencies.</param>
     /// <param name="cancellation">Cancels startup.</param>
     /// <inheritdoc cref="GraftNode.StartAsync(NodeOptions, Func{IStateMachine}, CancellationToken)" path="/exception"/>
-    internal static async Task<GraftServer> StartAsync(ServerOptions options, ServerDependencies seams, CancellationToken cancellation = default)
+    internal static async Task<GraftServer> StartAsync(
+        ServerOptions options,
+        ServerDependencies seams,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate(hasDisk: seams.Disk is not null);
@@ -239,12 +263,21 @@ public sealed partial class GraftServer : IAsyncDisposable
         node.ClientConnectionsMax = OpenFiles.Share(node.ClientConnectionsMax, part: 8);
         if (_secrets is not null && _options.Tls is null && !_options.Listen.IsLoopback)
         {
-            Warn($"{listens} is reached from other machines and has no TLS: passwords and tokens of HTTP requests can be read along the way, and so can all data.");
+            Warn(
+                $"{listens} is reached from other machines and has no TLS: passwords and tokens of HTTP requests can be read along the way, and so can all data."
+            );
         }
 
-        if (!OperatingSystem.IsWindows() && _options.Tls?.KeyPath is { } key && File.Exists(key) && File.GetUnixFileMode(key).HasFlag(UnixFileMode.OtherRead))
+        if (
+            !OperatingSystem.IsWindows()
+            && _options.Tls?.KeyPath is { } key
+            && File.Exists(key)
+            && File.GetUnixFileMode(key).HasFlag(UnixFileMode.OtherRead)
+        )
         {
-            Warn($"{key} can be read by everybody on this machine, who can pass for this node with it: chmod 600 {key}");
+            Warn(
+                $"{key} can be read by everybody on this machine, who can pass for this node with it: chmod 600 {key}"
+            );
         }
 
         var desk = new NodeAuthenticator(_secrets, seams.Accounts, TimeProvider.System, Warn)
@@ -270,8 +303,10 @@ public sealed partial class GraftServer : IAsyncDisposable
             Network = port,
             Guard = desk,
             Turns = seams.Turns,
-            Vitals = async () => seams.Parts.Vitals(
-                Volatile.Read(ref _api) is { } api ? await api.Vitals.ReadAsync() : new NodeVitals()),
+            Vitals = async () =>
+                seams.Parts.Vitals(
+                    Volatile.Read(ref _api) is { } api ? await api.Vitals.ReadAsync() : new NodeVitals()
+                ),
             Told = ended.Take,
             NeedsAbove = _archive is { } archive ? archive.NeedsAbove : null,
         };
@@ -304,7 +339,9 @@ public sealed partial class GraftServer : IAsyncDisposable
             Secret = () => desk.Credential,
             Archive = _archive,
         };
-        CookieAuthentication? pages = _console is null ? null : new CookieAuthentication(desk, _node.Cluster, ended, TimeProvider.System);
+        CookieAuthentication? pages = _console is null
+            ? null
+            : new CookieAuthentication(desk, _node.Cluster, ended, TimeProvider.System);
         ISqlDatabase database = seams.Database(_node.Group());
         var logins = new HttpLogins(desk, pages);
         var console = new ConsoleParts(_console, pages, _timeline);
@@ -315,21 +352,35 @@ public sealed partial class GraftServer : IAsyncDisposable
         OtherCluster = check.Found;
         _inviting = Task.WhenAll(
             new SeedNotifier(cluster, port, desk.Credential, _options.Join).RunAsync(TimeProvider.System, _ended.Token),
-            check.RunAsync(TimeProvider.System, _ended.Token));
+            check.RunAsync(TimeProvider.System, _ended.Token)
+        );
         _export = _options.OtlpCollector is { } collector
-            ? new OtlpExport(collector, OtlpExport.HasInterval ? null : _options.OtlpInterval, _node.Id, _time, LogCollector)
+            ? new OtlpExport(
+                collector,
+                OtlpExport.HasInterval ? null : _options.OtlpInterval,
+                _node.Id,
+                _time,
+                LogCollector
+            )
             : null;
         _reauthorizing = ReauthorizeAsync(_node, desk);
         _ = WatchAsync(_node);
 
-        Task<GraftNode> StartNodeAsync() => GraftNode.StartAsync(
-            node,
-            under,
-            group => group == GraftNode.DefaultGroup ? seams.Machine() : seams.Parts.Machines(group),
-            cancellation);
+        Task<GraftNode> StartNodeAsync() =>
+            GraftNode.StartAsync(
+                node,
+                under,
+                group => group == GraftNode.DefaultGroup ? seams.Machine() : seams.Parts.Machines(group),
+                cancellation
+            );
     }
 
-    private async Task<FirstStart?> DecideAsync(NodeOptions node, NodeSeams under, NodeAuthenticator desk, CancellationToken cancellation)
+    private async Task<FirstStart?> DecideAsync(
+        NodeOptions node,
+        NodeSeams under,
+        NodeAuthenticator desk,
+        CancellationToken cancellation
+    )
     {
         if (!_options.WaitsForCluster)
         {
@@ -346,7 +397,12 @@ public sealed partial class GraftServer : IAsyncDisposable
             node.Found &= !first.WasRefused && !HasCluster(node, first);
         }
 
-        var room = new BootstrapCoordinator(under.Network, desk, TimeProvider.System, LogWaiting) { Address = Address, Join = [.. node.Join], ShouldBootstrap = node.Found };
+        var room = new BootstrapCoordinator(under.Network, desk, TimeProvider.System, LogWaiting)
+        {
+            Address = Address,
+            Join = [.. node.Join],
+            ShouldBootstrap = node.Found,
+        };
         Volatile.Write(ref _bootstrap, room);
         _hasNoCluster = first.IsNew;
         await first.DecideAsync(room, node, _options.BeforeJoin, cancellation);
@@ -357,8 +413,12 @@ public sealed partial class GraftServer : IAsyncDisposable
     // A node configured to bootstrap may already have had a cluster before it lost its disk.
     private bool HasCluster(NodeOptions node, FirstStart first)
     {
-        if (!node.Found || !first.IsNew || _options.DataDirectory is not { } directory
-            || MembersFile.FindCluster(directory, Address) is not { } note)
+        if (
+            !node.Found
+            || !first.IsNew
+            || _options.DataDirectory is not { } directory
+            || MembersFile.FindCluster(directory, Address) is not { } note
+        )
         {
             return false;
         }
@@ -371,9 +431,11 @@ public sealed partial class GraftServer : IAsyncDisposable
             }
         }
 
-        LogWaiting($"No cluster is founded here: {Address} belongs to a member of cluster {note.Cluster}, "
-            + $"says {note.Directory}. If its disk was lost, start the others: this node joins them. "
-            + "To found another cluster all the same, give --force-new.");
+        LogWaiting(
+            $"No cluster is founded here: {Address} belongs to a member of cluster {note.Cluster}, "
+                + $"says {note.Directory}. If its disk was lost, start the others: this node joins them. "
+                + "To found another cluster all the same, give --force-new."
+        );
         return true;
     }
 
@@ -398,8 +460,10 @@ public sealed partial class GraftServer : IAsyncDisposable
             await Database.UntilAgreedAsync(_ended.Token);
             if (Database.Machine.OtherTimeZone is { } zone)
             {
-                Warn($"This node was started with the time zone {_options.TimeZone}, but its cluster has {zone}, which "
-                    + $"holds on all nodes. To change it: graft configuration set time-zone={_options.TimeZone}");
+                Warn(
+                    $"This node was started with the time zone {_options.TimeZone}, but its cluster has {zone}, which "
+                        + $"holds on all nodes. To change it: graft configuration set time-zone={_options.TimeZone}"
+                );
             }
         }
     }
@@ -419,8 +483,7 @@ public sealed partial class GraftServer : IAsyncDisposable
                 // Reading the state lets a node without clients notice that it has caught up.
                 _ = desk.State();
                 node.JudgeAgain();
-            }
-            while (await timer.WaitForNextTickAsync(_ended.Token));
+            } while (await timer.WaitForNextTickAsync(_ended.Token));
         }
         catch (OperationCanceledException)
         {
@@ -447,9 +510,12 @@ public sealed partial class GraftServer : IAsyncDisposable
         guest?.Begin();
         try
         {
-            await (_gate.IsDraining && DrainResponses.IsRefused(context) ? Failures.RejectAsync(context, "this node is stopping")
+            await (
+                _gate.IsDraining && DrainResponses.IsRefused(context)
+                    ? Failures.RejectAsync(context, "this node is stopping")
                 : Volatile.Read(ref _api) is { } api ? api.ServeAsync(context)
-                : StartupResponses.ServeAsync(context, Volatile.Read(ref _bootstrap) is { IsOver: false }, _console));
+                : StartupResponses.ServeAsync(context, Volatile.Read(ref _bootstrap) is { IsOver: false }, _console)
+            );
         }
         finally
         {
@@ -479,7 +545,10 @@ public sealed partial class GraftServer : IAsyncDisposable
         {
             // A client that hasn't read its response by now never will. Wait only for the last bytes of the other
             // responses.
-            using var patience = new CancellationTokenSource(empty.IsCompleted ? _options.DrainTimeout : LastBytesTimeout, _time);
+            using var patience = new CancellationTokenSource(
+                empty.IsCompleted ? _options.DrainTimeout : LastBytesTimeout,
+                _time
+            );
             await _web.StopAsync(patience.Token);
         });
         await AttemptAsync(async () => await _web.DisposeAsync());

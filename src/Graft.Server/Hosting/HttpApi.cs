@@ -12,7 +12,8 @@ internal sealed class HttpApi : IAsyncDisposable
     // libSQL clients send a version header.
     private const string AllowedHeaders = "Content-Type, Idempotency-Key, Last-Event-ID, X-Libsql-Client-Version";
 
-    private const string ExposedHeaders = "X-Graft-Index, X-Graft-Level, X-Graft-Outcome, X-Graft-Transaction, "
+    private const string ExposedHeaders =
+        "X-Graft-Index, X-Graft-Level, X-Graft-Outcome, X-Graft-Transaction, "
         + "X-Graft-Write, X-RQLITE-SERVED-BY, X-RQLITE-VERSION, Retry-After";
 
     // The write queue may hold this fraction (1/n) of the request memory budget, and as much again may be in flight.
@@ -37,11 +38,23 @@ internal sealed class HttpApi : IAsyncDisposable
     private readonly ArchiveMeter? _archive;
     private readonly ConsolePage? _console;
 
-    internal HttpApi(ServerOptions options, ClusterView cluster, ISqlDatabase database, Alarms alarms, RequestGate gate, HttpLogins logins, ConsoleParts console, ServerParts parts)
+    internal HttpApi(
+        ServerOptions options,
+        ClusterView cluster,
+        ISqlDatabase database,
+        Alarms alarms,
+        RequestGate gate,
+        HttpLogins logins,
+        ConsoleParts console,
+        ServerParts parts
+    )
     {
         (_logins, _console) = (logins, console.Page);
-        (_options, _gate, _bodies) =
-            (options, gate, new MemoryBudget(options.RequestsBytesMax, options.RequestBytesMax));
+        (_options, _gate, _bodies) = (
+            options,
+            gate,
+            new MemoryBudget(options.RequestsBytesMax, options.RequestBytesMax)
+        );
         _answers = new MemoryBudget(options.RequestsBytesMax);
         _spent = options.CollectsGarbage ? new GcTrigger(TimeProvider.System) : null;
         _metrics = new MetricsPage(cluster.Node.Id);
@@ -49,8 +62,11 @@ internal sealed class HttpApi : IAsyncDisposable
         _archive = cluster.Archive is { } archive ? new ArchiveMeter(cluster.Node.Id, archive) : null;
         _vitals = new NodeHealthCollector(cluster, _metrics, database);
         _history = new MetricHistory(cluster, _vitals, console.Timeline);
-        _queue = new WriteQueue(new QueuedWriter(cluster.Group, database),
-            new QueueCapacity(options.QueueRequestsMax, options.RequestsBytesMax / QueueShare), options.DrainTimeout);
+        _queue = new WriteQueue(
+            new QueuedWriter(cluster.Group, database),
+            new QueueCapacity(options.QueueRequestsMax, options.RequestsBytesMax / QueueShare),
+            options.DrainTimeout
+        );
         var data = new DataApi(database, cluster, _queue);
         var transactions = new TransactionApi(database, cluster);
         var files = new FileApi(database, cluster, data, _vitals, parts.BackUp);
@@ -60,49 +76,76 @@ internal sealed class HttpApi : IAsyncDisposable
         var events = new EventStream(cluster, alarms, _vitals, _history, logins, console.Timeline, gate.Closing);
         var hrana = new HranaResources(
             (client, room) => new SqlConnection(database, client.Caller, client.Asker) { Room = room },
-            database, _bodies, _answers, options);
+            database,
+            _bodies,
+            _answers,
+            options
+        );
         _streams = new HranaStreamRegistry(cluster.Node.Id, TimeProvider.System);
         _sockets = new HranaSockets(hrana, logins, gate.Closing);
         _relay = new HranaRelay(cluster, cluster.Network);
         _routes =
         [
-            new Route("/db/execute", RequiredPermission.Writing,
-                IsPrefix: true) { Post = transactions.Within(data.ExecuteAsync) },
+            new Route("/db/execute", RequiredPermission.Writing, IsPrefix: true)
+            {
+                Post = transactions.Within(data.ExecuteAsync),
+            },
             new Route("/db/query", RequiredPermission.Reading, IsPrefix: true)
             {
                 Get = transactions.Within(data.QueryAsync, isOfQuery: true),
                 Post = transactions.Within(data.QueryAsync, isOfQuery: true),
                 PostReads = true,
             },
-            new Route("/db/request", RequiredPermission.Login,
-                IsPrefix: true) { Post = transactions.Within(data.RequestAsync) },
+            new Route("/db/request", RequiredPermission.Login, IsPrefix: true)
+            {
+                Post = transactions.Within(data.RequestAsync),
+            },
             new Route("/db/load", RequiredPermission.Everything, IsPrefix: true) { Post = files.LoadAsync },
             new Route("/db/sql", RequiredPermission.Login, IsPrefix: true)
             {
-                Get = RewriteApi.RespondAsync, Post = RewriteApi.RespondAsync,
+                Get = RewriteApi.RespondAsync,
+                Post = RewriteApi.RespondAsync,
             },
-            new Route("/db/backup", RequiredPermission.ReadingAll,
-                IsPrefix: true) { Get = files.BackupAsync, IsStream = true },
+            new Route("/db/backup", RequiredPermission.ReadingAll, IsPrefix: true)
+            {
+                Get = files.BackupAsync,
+                IsStream = true,
+            },
             new Route("/boot", RequiredPermission.Everything) { Post = files.BootAsync },
             new Route("/status", RequiredPermission.Login, IsPrefix: true) { Get = administration.StatusAsync },
             new Route("/nodes", RequiredPermission.Login, IsPrefix: true) { Get = administration.NodesAsync },
             new Route("/readyz", RequiredPermission.Nothing, IsPrefix: true) { Get = administration.ReadyAsync },
             new Route("/livez", RequiredPermission.Nothing) { Get = administration.LiveAsync },
-            new Route("/leader", RequiredPermission.Login) { NeedsToChange = RequiredPermission.Administrator, Get = administration.LeaderAsync, Post = administration.StepDownAsync },
-            new Route(
-                "/remove", RequiredPermission.Administrator, IsPrefix: true) { Delete = administration.RemoveAsync },
+            new Route("/leader", RequiredPermission.Login)
+            {
+                NeedsToChange = RequiredPermission.Administrator,
+                Get = administration.LeaderAsync,
+                Post = administration.StepDownAsync,
+            },
+            new Route("/remove", RequiredPermission.Administrator, IsPrefix: true)
+            {
+                Delete = administration.RemoveAsync,
+            },
             new Route("/snapshot", RequiredPermission.Administrator) { Post = administration.SnapshotAsync },
             new Route("/reap", RequiredPermission.Administrator) { Post = AdministrationApi.ReapAsync },
             new Route("/metrics", RequiredPermission.Login) { Get = _metrics.WriteAsync },
             new Route("/api/v1/cluster", RequiredPermission.Login) { Get = members.ClusterAsync },
-            new Route(
-                "/api/v1/members", RequiredPermission.Administrator) { Post = members.ChangeAsync, HasDryRun = true },
+            new Route("/api/v1/members", RequiredPermission.Administrator)
+            {
+                Post = members.ChangeAsync,
+                HasDryRun = true,
+            },
             new Route("/api/v1/leader", RequiredPermission.Administrator)
             {
                 Post = new LeaderApi(cluster).TransferAsync,
                 HasDryRun = true,
             },
-            new Route("/api/v1/snapshots", RequiredPermission.Login) { NeedsToChange = RequiredPermission.Administrator, Get = administration.SnapshotsAsync, Post = administration.TakeSnapshotAsync },
+            new Route("/api/v1/snapshots", RequiredPermission.Login)
+            {
+                NeedsToChange = RequiredPermission.Administrator,
+                Get = administration.SnapshotsAsync,
+                Post = administration.TakeSnapshotAsync,
+            },
             new Route("/api/v1/events", RequiredPermission.Login) { Get = events.ServeAsync, IsStream = true },
             new Route("/api/v1/sessions", RequiredPermission.Writing) { Post = administration.OpenSessionAsync },
             new Route("/api/v1/transactions", RequiredPermission.Login)
@@ -113,29 +156,42 @@ internal sealed class HttpApi : IAsyncDisposable
             new Route("/api/v1/transactions/commit", RequiredPermission.Login) { Post = transactions.CommitAsync },
             new Route("/api/v1/outcome", RequiredPermission.Writing) { Get = administration.OutcomeAsync },
             new Route("/api/v1/queue", RequiredPermission.Everything) { Get = administration.QueueAsync },
-            new Route("/api/v1/openapi.json",
-                RequiredPermission.Login) { Get = static exchange => DescribeAsync(exchange.Http) },
+            new Route("/api/v1/openapi.json", RequiredPermission.Login)
+            {
+                Get = static exchange => DescribeAsync(exchange.Http),
+            },
             new Route("/api/v1/load", RequiredPermission.Login) { Get = files.ProgressAsync },
-            new Route(
-                "/api/v1/log", RequiredPermission.Administrator) { Get = new LogApi(cluster, database).ListAsync },
-            new Route("/api/v1/archive",
-                RequiredPermission.Login) { Get = new ArchiveApi(cluster, cluster.Archive).ShowAsync },
+            new Route("/api/v1/log", RequiredPermission.Administrator)
+            {
+                Get = new LogApi(cluster, database).ListAsync,
+            },
+            new Route("/api/v1/archive", RequiredPermission.Login)
+            {
+                Get = new ArchiveApi(cluster, cluster.Archive).ShowAsync,
+            },
             new Route("/api/v1/settings", RequiredPermission.Administrator)
             {
                 Post = new SettingsApi(cluster, database).ChangeAsync,
             },
-            new Route("/api/v1/users", RequiredPermission.Administrator) { Get = accounts.ListUsersAsync, Post = accounts.PutUserAsync, Delete = accounts.RemoveUserAsync },
-            new Route("/api/v1/tokens", RequiredPermission.Administrator) { Get = accounts.ListTokensAsync, Post = accounts.AddTokenAsync, Delete = accounts.RevokeTokenAsync },
+            new Route("/api/v1/users", RequiredPermission.Administrator)
+            {
+                Get = accounts.ListUsersAsync,
+                Post = accounts.PutUserAsync,
+                Delete = accounts.RemoveUserAsync,
+            },
+            new Route("/api/v1/tokens", RequiredPermission.Administrator)
+            {
+                Get = accounts.ListTokensAsync,
+                Post = accounts.AddTokenAsync,
+                Delete = accounts.RevokeTokenAsync,
+            },
             .. new ConsoleApi(cluster, _vitals, _history, logins, console).Routes,
             .. new HranaHttp(hrana, _streams, logins, _relay, cluster).Routes,
             .. parts.Routes(cluster),
         ];
-        _calls = new RpcApi(
-            cluster,
-            data,
-            administration,
-            (context, parameters) =>
-                new RequestContext(context, parameters, _options, _bodies, _answers, _spent) { IsWithinCall = true }).Routes;
+        _calls = new RpcApi(cluster, data, administration, (context, parameters) =>
+            new RequestContext(context, parameters, _options, _bodies, _answers, _spent) { IsWithinCall = true }
+        ).Routes;
     }
 
     /// <summary>All routes except the gRPC calls.</summary>
@@ -150,7 +206,13 @@ internal sealed class HttpApi : IAsyncDisposable
     {
         SetCommonHeaders(context);
         string host = context.Request.Host.Host;
-        if ((_gate.ValidateHost(host, context.Request.Host.Value ?? "", context.Request.Headers.Origin.ToString()) ?? _gate.ValidateSite(context.Request.Headers, context.Request.Path.Value ?? "")) is var (status, why))
+        if (
+            (
+                _gate.ValidateHost(host, context.Request.Host.Value ?? "", context.Request.Headers.Origin.ToString())
+                ?? _gate.ValidateSite(context.Request.Headers, context.Request.Path.Value ?? "")
+            )
+            is var (status, why)
+        )
         {
             context.Response.StatusCode = status;
             await HttpText.WriteAsync(context, why);
@@ -210,7 +272,14 @@ internal sealed class HttpApi : IAsyncDisposable
             return;
         }
 
-        using var exchange = new RequestContext(context, QueryParameters.Parse(context.Request.QueryString.Value ?? ""), _options, _bodies, _answers, _spent);
+        using var exchange = new RequestContext(
+            context,
+            QueryParameters.Parse(context.Request.QueryString.Value ?? ""),
+            _options,
+            _bodies,
+            _answers,
+            _spent
+        );
         if (HranaNamespaces.FindSelector(context.Request) is { } selector)
         {
             await HranaNamespaces.RejectAsync(exchange, selector);
@@ -253,7 +322,10 @@ internal sealed class HttpApi : IAsyncDisposable
         }
         else if (found is null)
         {
-            await exchange.RespondAsync(StatusCodes.Status404NotFound, $"there is nothing at {path}; /api/v1/openapi.json lists what there is");
+            await exchange.RespondAsync(
+                StatusCodes.Status404NotFound,
+                $"there is nothing at {path}; /api/v1/openapi.json lists what there is"
+            );
         }
         else if (found.HandlerOf(context.Request.Method) is { } handler)
         {
@@ -283,13 +355,15 @@ internal sealed class HttpApi : IAsyncDisposable
         }
 
         // Within a transaction, a query may write.
-        bool isReading = !TransactionApi.IsWithin(exchange)
+        bool isReading =
+            !TransactionApi.IsWithin(exchange)
             && (IsGet(exchange.Http) || route.PostReads || (route.HasDryRun && exchange.Parameters.Has("dry_run")));
         if (!isReading)
         {
             throw new RequestRefusedException(
                 StatusCodes.Status403Forbidden,
-                "the console of this node changes nothing; it was started with --ui readonly");
+                "the console of this node changes nothing; it was started with --ui readonly"
+            );
         }
     }
 
@@ -301,9 +375,10 @@ internal sealed class HttpApi : IAsyncDisposable
             return true;
         }
 
-        ValueTask<Caller?> identifying = needs == RequiredPermission.Login && (IsGet(exchange.Http) || isStatusCall)
-            ? _logins.IdentifyObserverAsync(exchange.Http)
-            : _logins.IdentifyAsync(exchange.Http);
+        ValueTask<Caller?> identifying =
+            needs == RequiredPermission.Login && (IsGet(exchange.Http) || isStatusCall)
+                ? _logins.IdentifyObserverAsync(exchange.Http)
+                : _logins.IdentifyAsync(exchange.Http);
         if (await identifying is not { } caller)
         {
             if (!CookieAuthentication.IsOfConsole(exchange.Request))
@@ -314,8 +389,7 @@ internal sealed class HttpApi : IAsyncDisposable
             }
 
             Failures.EndConnection(exchange.Http);
-            await exchange.RespondAsync(
-                StatusCodes.Status401Unauthorized, HttpLogins.Explain(exchange.Http.Request));
+            await exchange.RespondAsync(StatusCodes.Status401Unauthorized, HttpLogins.Explain(exchange.Http.Request));
             return false;
         }
 

@@ -53,13 +53,25 @@ internal sealed class RequestGate : IDisposable
     /// <param name="origin">The Origin header, or empty.</param>
     internal (int Status, string Why)? ValidateHost(string host, string authority, string origin)
     {
-        if (host.Length > 0 && !_hosts.Contains("*") && !_hosts.Contains(host) && !IPAddress.TryParse(host.Trim('[', ']'), out _))
+        if (
+            host.Length > 0
+            && !_hosts.Contains("*")
+            && !_hosts.Contains(host)
+            && !IPAddress.TryParse(host.Trim('[', ']'), out _)
+        )
         {
             return (421, $"this server isn't {host}; AllowedHosts, or graft start --allow-host, can name it");
         }
 
-        bool isOwn = origin.Length == 0 || (Uri.TryCreate(origin, UriKind.Absolute, out Uri? page) && page.Authority.Equals(authority, StringComparison.OrdinalIgnoreCase));
-        return isOwn || IsAllowed(origin) ? null : (403, $"pages of {origin} may not call this server; AllowedOrigins can name them");
+        bool isOwn =
+            origin.Length == 0
+            || (
+                Uri.TryCreate(origin, UriKind.Absolute, out Uri? page)
+                && page.Authority.Equals(authority, StringComparison.OrdinalIgnoreCase)
+            );
+        return isOwn || IsAllowed(origin)
+            ? null
+            : (403, $"pages of {origin} may not call this server; AllowedOrigins can name them");
     }
 
     /// <summary>
@@ -75,9 +87,16 @@ internal sealed class RequestGate : IDisposable
     internal (int Status, string Why)? ValidateSite(IHeaderDictionary headers, string path)
     {
         bool isElsewhere = headers["Sec-Fetch-Site"].ToString() is "cross-site" or "same-site";
-        return !isElsewhere || headers.Origin.Count > 0 || IsAllowed("*") || (headers["Sec-Fetch-Mode"] == "navigate" && !path.StartsWith("/db", StringComparison.Ordinal))
+        return
+            !isElsewhere
+            || headers.Origin.Count > 0
+            || IsAllowed("*")
+            || (headers["Sec-Fetch-Mode"] == "navigate" && !path.StartsWith("/db", StringComparison.Ordinal))
             ? null
-            : (403, "a page of another server has sent this request, which it may not; AllowedOrigins can name that server, and an address that is typed is always taken");
+            : (
+                403,
+                "a page of another server has sent this request, which it may not; AllowedOrigins can name that server, and an address that is typed is always taken"
+            );
     }
 
     /// <summary>Whether pages from an origin may read responses.</summary>

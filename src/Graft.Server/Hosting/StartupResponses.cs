@@ -20,8 +20,14 @@ internal static class StartupResponses
         bool asks = context.Request.Method == HttpMethods.Get || context.Request.Method == HttpMethods.Head;
         return asks && console is not null && ConsolePage.IsAt(path) ? console.ServeAsync(context)
             : asks && path == "/livez" ? HttpText.WriteAsync(context, "ok")
-            : asks && path.StartsWith("/readyz", StringComparison.Ordinal) && context.Request.Query.ContainsKey("noleader") ? HttpText.WriteAsync(context, "[+]node ok")
+            : asks
+            && path.StartsWith("/readyz", StringComparison.Ordinal)
+            && context.Request.Query.ContainsKey("noleader")
+                ? HttpText.WriteAsync(context, "[+]node ok")
             : asks && path == "/status" ? HttpText.WriteAsync(context, Status, "application/json; charset=utf-8")
-            : Failures.RejectAsync(context, isWaiting ? "this node has no data and waits for a cluster" : "this node is starting");
+            : Failures.RejectAsync(
+                context,
+                isWaiting ? "this node has no data and waits for a cluster" : "this node is starting"
+            );
     }
 }

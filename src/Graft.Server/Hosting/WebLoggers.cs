@@ -21,9 +21,7 @@ internal sealed class WebLoggers(ILoggerFactory loggers) : ILoggerFactory
 
     public void AddProvider(ILoggerProvider provider) => loggers.AddProvider(provider);
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 
     private sealed class RequestLogger(ILogger logger) : ILogger
     {
@@ -38,6 +36,7 @@ internal sealed class WebLoggers(ILoggerFactory loggers) : ILoggerFactory
             EventId eventId,
             TState state,
             Exception? exception,
-            Func<TState, Exception?, string> formatter) => logger.Log(logLevel, eventId, state, exception, formatter);
+            Func<TState, Exception?, string> formatter
+        ) => logger.Log(logLevel, eventId, state, exception, formatter);
     }
 }

@@ -19,7 +19,8 @@ internal static class HranaBatch
         ISqlConnection connection,
         IReadOnlyList<HranaStep> steps,
         Func<bool> isFull,
-        [EnumeratorCancellation] CancellationToken cancellation)
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
         if (await TryRunKnownAsync(connection, steps, cancellation) is { } outcomes)
         {
@@ -34,9 +35,10 @@ internal static class HranaBatch
         var done = new List<bool?>();
         foreach ((HranaCondition? condition, HranaStatement statement) in steps)
         {
-            StepOutcome outcome = condition?.Holds(done, connection.IsAutocommit) == false ? default
-                : statement.WantsRows
-                    && isFull() ? StepOutcome.Failed(new HranaError(HranaWriter.Full, "RESPONSE_TOO_LARGE"))
+            StepOutcome outcome =
+                condition?.Holds(done, connection.IsAutocommit) == false ? default
+                : statement.WantsRows && isFull()
+                    ? StepOutcome.Failed(new HranaError(HranaWriter.Full, "RESPONSE_TOO_LARGE"))
                 : await RunAsync(connection, statement, cancellation);
             done.Add(outcome is { Result: null, Error: null } ? null : outcome.Error is null);
             yield return outcome;
@@ -50,7 +52,8 @@ internal static class HranaBatch
     internal static async IAsyncEnumerable<HranaEntry> StreamAsync(
         ISqlConnection connection,
         IReadOnlyList<HranaStep> steps,
-        [EnumeratorCancellation] CancellationToken cancellation)
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
         if (await TryRunKnownAsync(connection, steps, cancellation) is { } outcomes)
         {
@@ -82,7 +85,10 @@ internal static class HranaBatch
     /// <summary>Runs one statement.</summary>
     /// <exception cref="OperationCanceledException">The client disconnected.</exception>
     internal static async ValueTask<StepOutcome> RunAsync(
-        ISqlConnection connection, HranaStatement statement, CancellationToken cancellation)
+        ISqlConnection connection,
+        HranaStatement statement,
+        CancellationToken cancellation
+    )
     {
         try
         {
@@ -105,7 +111,8 @@ internal static class HranaBatch
         ISqlConnection connection,
         int step,
         HranaStatement statement,
-        [EnumeratorCancellation] CancellationToken cancellation)
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
         IAsyncEnumerator<SqlResult>? results = null;
         try
@@ -116,7 +123,8 @@ internal static class HranaBatch
                 StepOutcome next;
                 try
                 {
-                    results ??= connection.StreamAsync(StatementBinder.Bind(statement, out _), cancellation)
+                    results ??= connection
+                        .StreamAsync(StatementBinder.Bind(statement, out _), cancellation)
                         .GetAsyncEnumerator(cancellation);
                     next = await results.MoveNextAsync()
                         ? StepOutcome.Of(results.Current, statement.WantsRows)
@@ -161,7 +169,10 @@ internal static class HranaBatch
     // Returns null if the batch isn't a recognized transaction, or its result exceeds the limit for one request. The
     // steps then run one by one.
     private static async ValueTask<StepOutcome[]?> TryRunKnownAsync(
-        ISqlConnection connection, IReadOnlyList<HranaStep> steps, CancellationToken cancellation)
+        ISqlConnection connection,
+        IReadOnlyList<HranaStep> steps,
+        CancellationToken cancellation
+    )
     {
         if (!connection.IsAutocommit || KnownTransaction.Find(steps) is not { } known)
         {

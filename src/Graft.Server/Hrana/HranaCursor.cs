@@ -4,8 +4,8 @@ namespace Graft.Server;
 /// <param name="stream">The stream to run on.</param>
 /// <param name="steps">The steps of the batch.</param>
 /// <param name="gone">Canceled when the client disconnects.</param>
-internal sealed class HranaCursor(
-    HranaStream stream, IReadOnlyList<HranaStep> steps, CancellationToken gone) : IAsyncDisposable
+internal sealed class HranaCursor(HranaStream stream, IReadOnlyList<HranaStep> steps, CancellationToken gone)
+    : IAsyncDisposable
 {
     // Caps the size of one fetch: clients request a thousand entries, which may be large.
     private const int BytesAtOnce = 1 << 20;
@@ -35,9 +35,7 @@ internal sealed class HranaCursor(
     internal async ValueTask CompleteAsync()
     {
         // The last step has run once its first entry arrives, and its other entries aren't needed.
-        while (_step < steps.Count - 1 && stream.Open() is null && await MoveNextAsync())
-        {
-        }
+        while (_step < steps.Count - 1 && stream.Open() is null && await MoveNextAsync()) { }
     }
 
     public ValueTask DisposeAsync() => _entries?.DisposeAsync() ?? ValueTask.CompletedTask;

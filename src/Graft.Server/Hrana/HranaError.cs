@@ -10,9 +10,34 @@ internal sealed record HranaError(string Message, string Code)
     // The names of SQLite's primary result codes (https://sqlite.org/rescode.html), starting at SQLITE_ERROR.
     private static readonly string[] Primary =
     [
-        "ERROR", "INTERNAL", "PERM", "ABORT", "BUSY", "LOCKED", "NOMEM", "READONLY", "INTERRUPT", "IOERR", "CORRUPT",
-        "NOTFOUND", "FULL", "CANTOPEN", "PROTOCOL", "EMPTY", "SCHEMA", "TOOBIG", "CONSTRAINT", "MISMATCH", "MISUSE",
-        "NOLFS", "AUTH", "FORMAT", "RANGE", "NOTADB", "NOTICE", "WARNING",
+        "ERROR",
+        "INTERNAL",
+        "PERM",
+        "ABORT",
+        "BUSY",
+        "LOCKED",
+        "NOMEM",
+        "READONLY",
+        "INTERRUPT",
+        "IOERR",
+        "CORRUPT",
+        "NOTFOUND",
+        "FULL",
+        "CANTOPEN",
+        "PROTOCOL",
+        "EMPTY",
+        "SCHEMA",
+        "TOOBIG",
+        "CONSTRAINT",
+        "MISMATCH",
+        "MISUSE",
+        "NOLFS",
+        "AUTH",
+        "FORMAT",
+        "RANGE",
+        "NOTADB",
+        "NOTICE",
+        "WARNING",
     ];
 
     // The extended result codes that a client might act on.
@@ -58,18 +83,22 @@ internal sealed record HranaError(string Message, string Code)
     /// Converts a cluster failure. Clients retry on <c>SQLITE_BUSY</c>, so it is used only if the request had no
     /// effect.
     /// </summary>
-    internal static HranaError Of(Exception failure) => new(Failures.Text(failure), failure switch
-    {
-        HranaException own => own.Code,
-        RejectedException { Reason: RejectReason.Unauthorized } => "SQLITE_AUTH",
-        RejectedException { Reason: RejectReason.TooLarge } => "SQLITE_TOOBIG",
-        RejectedException { Reason: RejectReason.DiskFull } => "SQLITE_FULL",
-        RejectedException or ReadFailedException => "SQLITE_BUSY",
-        UnknownOutcomeException => "OUTCOME_UNKNOWN",
-        RequestRefusedException { Status: 403 } => "SQLITE_AUTH",
-        RequestRefusedException { Status: 503 } => "SQLITE_BUSY",
-        _ => "INTERNAL_ERROR",
-    });
+    internal static HranaError Of(Exception failure) =>
+        new(
+            Failures.Text(failure),
+            failure switch
+            {
+                HranaException own => own.Code,
+                RejectedException { Reason: RejectReason.Unauthorized } => "SQLITE_AUTH",
+                RejectedException { Reason: RejectReason.TooLarge } => "SQLITE_TOOBIG",
+                RejectedException { Reason: RejectReason.DiskFull } => "SQLITE_FULL",
+                RejectedException or ReadFailedException => "SQLITE_BUSY",
+                UnknownOutcomeException => "OUTCOME_UNKNOWN",
+                RequestRefusedException { Status: 403 } => "SQLITE_AUTH",
+                RequestRefusedException { Status: 503 } => "SQLITE_BUSY",
+                _ => "INTERNAL_ERROR",
+            }
+        );
 }
 
 /// <summary>

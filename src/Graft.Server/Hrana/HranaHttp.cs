@@ -9,7 +9,12 @@ namespace Graft.Server;
 /// <param name="relay">Forwards requests for streams on other nodes.</param>
 /// <param name="cluster">This node's view of the cluster.</param>
 internal sealed class HranaHttp(
-    HranaResources desk, HranaStreamRegistry streams, HttpLogins logins, HranaRelay relay, ClusterView cluster)
+    HranaResources desk,
+    HranaStreamRegistry streams,
+    HttpLogins logins,
+    HranaRelay relay,
+    ClusterView cluster
+)
 {
     private const int SentAtOnce = 64 * 1024;
 
@@ -21,42 +26,41 @@ internal sealed class HranaHttp(
     /// credentials and expect errors in Hrana's format.
     /// </summary>
     internal IEnumerable<Route> Routes =>
-    [
-        ProbeRoute("/v1"),
-        ProbeRoute("/v2"),
-        ProbeRoute("/v3"),
-        ProbeRoute("/v3-protobuf"),
-        Single("/v1/execute", HranaKind.Execute),
-        Single("/v1/batch", HranaKind.Batch),
-        Running("/v2/pipeline", isProtobuf: false, isCursor: false),
-        Running("/v3/pipeline", isProtobuf: false, isCursor: false),
-        Running("/v3/cursor", isProtobuf: false, isCursor: true),
-        Running("/v3-protobuf/pipeline", isProtobuf: true, isCursor: false),
-        Running("/v3-protobuf/cursor", isProtobuf: true, isCursor: true),
-    ];
+        [
+            ProbeRoute("/v1"),
+            ProbeRoute("/v2"),
+            ProbeRoute("/v3"),
+            ProbeRoute("/v3-protobuf"),
+            Single("/v1/execute", HranaKind.Execute),
+            Single("/v1/batch", HranaKind.Batch),
+            Running("/v2/pipeline", isProtobuf: false, isCursor: false),
+            Running("/v3/pipeline", isProtobuf: false, isCursor: false),
+            Running("/v3/cursor", isProtobuf: false, isCursor: true),
+            Running("/v3-protobuf/pipeline", isProtobuf: true, isCursor: false),
+            Running("/v3-protobuf/cursor", isProtobuf: true, isCursor: true),
+        ];
 
-    private static Route ProbeRoute(string path) => new(path, RequiredPermission.Nothing)
-    {
-        Get = static exchange => exchange.RespondAsync(StatusCodes.Status200OK, "Hrana, libSQL's protocol"),
-    };
+    private static Route ProbeRoute(string path) =>
+        new(path, RequiredPermission.Nothing)
+        {
+            Get = static exchange => exchange.RespondAsync(StatusCodes.Status200OK, "Hrana, libSQL's protocol"),
+        };
 
-    private Route Running(string path, bool isProtobuf, bool isCursor) => new(path, RequiredPermission.Nothing)
-    {
-        Post = exchange => RunAsync(exchange, isProtobuf, isCursor),
-    };
+    private Route Running(string path, bool isProtobuf, bool isCursor) =>
+        new(path, RequiredPermission.Nothing) { Post = exchange => RunAsync(exchange, isProtobuf, isCursor) };
 
-    private Route Single(string path, HranaKind kind) => new(path, RequiredPermission.Nothing)
-    {
-        Post = exchange => RunSingleAsync(exchange, kind),
-    };
+    private Route Single(string path, HranaKind kind) =>
+        new(path, RequiredPermission.Nothing) { Post = exchange => RunSingleAsync(exchange, kind) };
 
     private async ValueTask<ReadOnlyMemory<byte>> AdmitAsync(RequestContext exchange)
     {
-        exchange.Admit(await logins.IdentifyAsync(exchange.Http)
-            ?? throw new HranaException("AUTH_FAILED", "this takes a login: Authorization: Bearer TOKEN")
-            {
-                Status = StatusCodes.Status401Unauthorized,
-            });
+        exchange.Admit(
+            await logins.IdentifyAsync(exchange.Http)
+                ?? throw new HranaException("AUTH_FAILED", "this takes a login: Authorization: Bearer TOKEN")
+                {
+                    Status = StatusCodes.Status401Unauthorized,
+                }
+        );
         return await exchange.ReadBodyAsync();
     }
 
@@ -86,15 +90,16 @@ internal sealed class HranaHttp(
         }
     }
 
-    private static int StatusOf(HranaError? error) => error?.Code switch
-    {
-        null => StatusCodes.Status200OK,
-        "SQLITE_AUTH" => StatusCodes.Status403Forbidden,
-        "SQLITE_BUSY" or "STREAM_TOO_MANY" => StatusCodes.Status503ServiceUnavailable,
-        "OUTCOME_UNKNOWN" => StatusCodes.Status504GatewayTimeout,
-        "INTERNAL_ERROR" => StatusCodes.Status500InternalServerError,
-        _ => StatusCodes.Status400BadRequest,
-    };
+    private static int StatusOf(HranaError? error) =>
+        error?.Code switch
+        {
+            null => StatusCodes.Status200OK,
+            "SQLITE_AUTH" => StatusCodes.Status403Forbidden,
+            "SQLITE_BUSY" or "STREAM_TOO_MANY" => StatusCodes.Status503ServiceUnavailable,
+            "OUTCOME_UNKNOWN" => StatusCodes.Status504GatewayTimeout,
+            "INTERNAL_ERROR" => StatusCodes.Status500InternalServerError,
+            _ => StatusCodes.Status400BadRequest,
+        };
 
     private async Task RunAsync(RequestContext exchange, bool isProtobuf, bool isCursor)
     {
@@ -109,10 +114,12 @@ internal sealed class HranaHttp(
             using HranaWriter writer = isProtobuf
                 ? new HranaProtobufWriter(output, isSocket: false)
                 : new HranaJsonWriter(output, isSocket: false);
-            if (pipeline.Baton is { } elsewhere
+            if (
+                pipeline.Baton is { } elsewhere
                 && HranaStreamRegistry.OwnerOf(elsewhere) is { } owner
                 && owner != cluster.Node.Id
-                && await relay.TryForwardAsync(exchange, body, owner))
+                && await relay.TryForwardAsync(exchange, body, owner)
+            )
             {
                 return;
             }
@@ -173,7 +180,10 @@ internal sealed class HranaHttp(
     }
 
     private async ValueTask<HttpStream> FindStreamAsync(
-        string? baton, HranaClient client, CancellationToken cancellation)
+        string? baton,
+        HranaClient client,
+        CancellationToken cancellation
+    )
     {
         if (baton is null)
         {
@@ -189,8 +199,8 @@ internal sealed class HranaHttp(
         {
             return await streams.TakeAsync(baton, client.Caller, cancellation);
         }
-        catch (HranaException gone) when (
-            gone.Status == StatusCodes.Status410Gone && HranaStreamRegistry.IsReplaceable(baton))
+        catch (HranaException gone)
+            when (gone.Status == StatusCodes.Status410Gone && HranaStreamRegistry.IsReplaceable(baton))
         {
             return new HttpStream(desk, client, ConnectionNumbers.Lost);
         }
@@ -198,7 +208,11 @@ internal sealed class HranaHttp(
 
     // A stream without state isn't kept, so its client can continue on another node or hours later.
     private async ValueTask RunAsync(
-        HttpStream stream, IReadOnlyList<HranaRequest> requests, HranaWriter writer, CancellationToken gone)
+        HttpStream stream,
+        IReadOnlyList<HranaRequest> requests,
+        HranaWriter writer,
+        CancellationToken gone
+    )
     {
         bool isKept = false;
         try
@@ -230,7 +244,11 @@ internal sealed class HranaHttp(
     // The client receives the baton before the steps have run. If it uses the baton before reading this whole response,
     // that request waits for the cursor to finish.
     private async Task SendCursorAsync(
-        RequestContext exchange, HttpStream stream, HranaRequest request, HranaWriter writer)
+        RequestContext exchange,
+        HttpStream stream,
+        HranaRequest request,
+        HranaWriter writer
+    )
     {
         bool isKept = false;
         string? drawn = null;
@@ -278,7 +296,12 @@ internal sealed class HranaHttp(
         StatementScan.Of(step.Statement.Text.Sql.GetValueOrDefault().Span);
 
     private static async Task SendCursorAsync(
-        RequestContext exchange, HttpStream stream, IReadOnlyList<HranaStep> steps, HranaWriter writer, string baton)
+        RequestContext exchange,
+        HttpStream stream,
+        IReadOnlyList<HranaStep> steps,
+        HranaWriter writer,
+        string baton
+    )
     {
         exchange.Response.ContentType = writer.ContentType;
         writer.WriteCursor(baton);

@@ -347,7 +347,8 @@ internal sealed class HranaJsonReader : IHranaReader
         {
             ("null", _, _) => SqlValue.Null,
             ("integer", { } digits, _) => SqlValue.FromInteger(
-                long.Parse(digits.Span, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture)),
+                long.Parse(digits.Span, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture)
+            ),
             ("float", _, { } real) => SqlValue.FromReal(real),
             ("text", { } letters, _) => SqlValue.FromText(letters),
             ("blob", { } base64, _) => SqlValue.FromBlob(ReadBase64(base64.Span)),

@@ -387,15 +387,15 @@ internal sealed class HranaJsonWriter : HranaWriter
     private void WriteBase64(ReadOnlySpan<byte> blob)
     {
         byte[] buffer = ArrayPool<byte>.Shared.Rent(
-            Base64.GetMaxEncodedToUtf8Length(Math.Min(blob.Length, ChunkBytes)));
+            Base64.GetMaxEncodedToUtf8Length(Math.Min(blob.Length, ChunkBytes))
+        );
         do
         {
             ReadOnlySpan<byte> piece = blob[..Math.Min(blob.Length, ChunkBytes)];
             blob = blob[piece.Length..];
             Base64.EncodeToUtf8(piece, buffer, out _, out int written);
             _json.WriteStringValueSegment(buffer.AsSpan(0, written).TrimEnd((byte)'='), isFinalSegment: blob.IsEmpty);
-        }
-        while (!blob.IsEmpty);
+        } while (!blob.IsEmpty);
         ArrayPool<byte>.Shared.Return(buffer);
     }
 }

@@ -41,7 +41,8 @@ internal static class HranaNamespaces
         }
 
         string path = request.Path.Value ?? "";
-        bool isInPath = path.StartsWith(PathPrefix, StringComparison.Ordinal)
+        bool isInPath =
+            path.StartsWith(PathPrefix, StringComparison.Ordinal)
             && path[PathPrefix.Length..].Split('/', 2)[0] is not (Default or "");
         return isInPath ? $"the path {PathPrefix}NAMESPACE" : null;
     }
@@ -52,12 +53,16 @@ internal static class HranaNamespaces
     internal static Task RejectAsync(RequestContext exchange, string selector)
     {
         Failures.EndConnection(exchange.Http);
-        return HranaHttp.RefuseAsync(exchange, new HranaException(
-            "NAMESPACE_NOT_FOUND",
-            $"{selector} selects a namespace other than '{Default}', but a Graft cluster has only one database; "
-                + "run a separate cluster for each namespace, and connect without a namespace")
-        {
-            Status = StatusCodes.Status404NotFound,
-        });
+        return HranaHttp.RefuseAsync(
+            exchange,
+            new HranaException(
+                "NAMESPACE_NOT_FOUND",
+                $"{selector} selects a namespace other than '{Default}', but a Graft cluster has only one database; "
+                    + "run a separate cluster for each namespace, and connect without a namespace"
+            )
+            {
+                Status = StatusCodes.Status404NotFound,
+            }
+        );
     }
 }

@@ -115,7 +115,8 @@ internal sealed class HranaProtobufReader : IHranaReader
         var request = new HranaRequest(kind);
 
         // Over WebSocket, the first field of most requests is the stream id.
-        bool hasStream = isSocket
+        bool hasStream =
+            isSocket
             && kind is not (HranaKind.CloseCursor or HranaKind.FetchCursor or HranaKind.StoreSql or HranaKind.CloseSql);
         while (fields.Read())
         {
@@ -124,16 +125,27 @@ internal sealed class HranaProtobufReader : IHranaReader
             {
                 (_, 0) => request with { StreamId = fields.Int32() },
                 (HranaKind.Execute, 1) => request with { Statement = ReadStatement(fields.Message(), room) },
-                (HranaKind.Batch, 1) or (HranaKind.OpenCursor, 2) =>
-                    request with { Steps = ReadBatch(fields.Message(), room) },
-                (HranaKind.OpenCursor or HranaKind.CloseCursor or HranaKind.FetchCursor, 1) =>
-                    request with { CursorId = fields.Int32() },
-                (HranaKind.FetchCursor, 2) =>
-                    request with { EntriesMax = (long)Math.Min(fields.UInt64(), uint.MaxValue) },
-                (HranaKind.Sequence or HranaKind.Describe, 1) or (HranaKind.StoreSql, 2) =>
-                    request with { Text = request.Text with { Sql = fields.Text() } },
+                (HranaKind.Batch, 1) or (HranaKind.OpenCursor, 2) => request with
+                {
+                    Steps = ReadBatch(fields.Message(), room),
+                },
+                (HranaKind.OpenCursor or HranaKind.CloseCursor or HranaKind.FetchCursor, 1) => request with
+                {
+                    CursorId = fields.Int32(),
+                },
+                (HranaKind.FetchCursor, 2) => request with
+                {
+                    EntriesMax = (long)Math.Min(fields.UInt64(), uint.MaxValue),
+                },
+                (HranaKind.Sequence or HranaKind.Describe, 1) or (HranaKind.StoreSql, 2) => request with
+                {
+                    Text = request.Text with { Sql = fields.Text() },
+                },
                 (HranaKind.Sequence or HranaKind.Describe, 2) or (HranaKind.StoreSql or HranaKind.CloseSql, 1) =>
-                    request with { Text = request.Text with { Id = fields.Int32() } },
+                    request with
+                    {
+                        Text = request.Text with { Id = fields.Int32() },
+                    },
                 _ => request,
             };
         }

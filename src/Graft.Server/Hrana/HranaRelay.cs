@@ -22,14 +22,16 @@ internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDispo
     private static readonly string[] Returned = ["Content-Type", "WWW-Authenticate", "X-RQLITE-SERVED-BY"];
 
     // No timeout here: the node that holds the stream enforces the time limits.
-    private readonly HttpClient _client = new(new SocketsHttpHandler
-    {
-        ConnectCallback = (context, cancellation) => ConnectAsync(network, context, cancellation),
-        ConnectTimeout = ConnectMax,
-        AllowAutoRedirect = false,
-        UseCookies = false,
-        UseProxy = false,
-    })
+    private readonly HttpClient _client = new(
+        new SocketsHttpHandler
+        {
+            ConnectCallback = (context, cancellation) => ConnectAsync(network, context, cancellation),
+            ConnectTimeout = ConnectMax,
+            AllowAutoRedirect = false,
+            UseCookies = false,
+            UseProxy = false,
+        }
+    )
     {
         Timeout = Timeout.InfiniteTimeSpan,
     };
@@ -49,7 +51,8 @@ internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDispo
 
         using var request = new HttpRequestMessage(
             HttpMethod.Post,
-            string.Create(CultureInfo.InvariantCulture, $"http://{address}{exchange.Request.Path}"));
+            string.Create(CultureInfo.InvariantCulture, $"http://{address}{exchange.Request.Path}")
+        );
         request.Options.Set(AddressOption, address);
         request.Headers.Host = Host;
         foreach (string name in Sent)
@@ -61,12 +64,17 @@ internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDispo
         try
         {
             using HttpResponseMessage response = await _client.SendAsync(
-                request, HttpCompletionOption.ResponseHeadersRead, exchange.Aborted);
+                request,
+                HttpCompletionOption.ResponseHeadersRead,
+                exchange.Aborted
+            );
             exchange.Response.StatusCode = (int)response.StatusCode;
             foreach (string name in Returned)
             {
-                if (response.Headers.NonValidated.TryGetValues(name, out var values)
-                    || response.Content.Headers.NonValidated.TryGetValues(name, out values))
+                if (
+                    response.Headers.NonValidated.TryGetValues(name, out var values)
+                    || response.Content.Headers.NonValidated.TryGetValues(name, out values)
+                )
                 {
                     exchange.Response.Headers[name] = values.ToArray();
                 }
@@ -86,7 +94,8 @@ internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDispo
             throw new HranaException(
                 "OUTCOME_UNKNOWN",
                 $"node {owner}, which has the stream, was asked, and its answer was lost; if you have sent COMMIT, "
-                    + "look whether that has taken effect")
+                    + "look whether that has taken effect"
+            )
             {
                 Status = StatusCodes.Status504GatewayTimeout,
             };
@@ -96,7 +105,10 @@ internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDispo
     public void Dispose() => _client.Dispose();
 
     private static async ValueTask<Stream> ConnectAsync(
-        INetwork network, SocketsHttpConnectionContext context, CancellationToken cancellation)
+        INetwork network,
+        SocketsHttpConnectionContext context,
+        CancellationToken cancellation
+    )
     {
         context.InitialRequestMessage.Options.TryGetValue(AddressOption, out NodeAddress address);
         return new ConnectionStream(await network.ConnectAsync(address, cancellation));

@@ -58,7 +58,8 @@ internal sealed record HranaStatement(
     HranaText Text,
     IReadOnlyList<SqlValue> Positional,
     IReadOnlyList<(string Name, SqlValue Value)> Named,
-    bool WantsRows);
+    bool WantsRows
+);
 
 /// <summary>A step of a batch.</summary>
 /// <param name="Condition">The condition under which it runs, or null to always run.</param>

@@ -9,9 +9,12 @@ namespace Graft.Server;
 /// <param name="answers">The memory budget for large responses.</param>
 /// <param name="options">The limits.</param>
 internal sealed class HranaResources(
-    Func<HranaClient, ResponseMemoryLease, ISqlConnection> open, ISqlDatabase database, MemoryBudget bodies,
+    Func<HranaClient, ResponseMemoryLease, ISqlConnection> open,
+    ISqlDatabase database,
+    MemoryBudget bodies,
     MemoryBudget answers,
-    ServerOptions options)
+    ServerOptions options
+)
 {
     // Clients store a few hundred SQL texts of a few kilobytes each.
     private const long TextsBytesMax = 64 << 20;
@@ -39,8 +42,10 @@ internal sealed class HranaResources(
     {
         if (!_streamSlots.TryReserve(client.Share, 1))
         {
-            throw new HranaException(
-                "STREAM_TOO_MANY", "too many streams are open; close some, or try again later") { Status = 503 };
+            throw new HranaException("STREAM_TOO_MANY", "too many streams are open; close some, or try again later")
+            {
+                Status = 503,
+            };
         }
 
         return open(client, room);
@@ -69,11 +74,19 @@ internal sealed class HranaResources(
     internal HranaTexts TextsFor(HranaClient client) => new(_texts, client.Share, options.RequestBytesMax);
 
     internal ValueTask<SqlDescription> DescribeAsync(
-        SqlStatement statement, HranaClient client, CancellationToken cancellation) =>
+        SqlStatement statement,
+        HranaClient client,
+        CancellationToken cancellation
+    ) =>
         client.Caller.Lacks(RequiredPermission.Reading) is { } permission
             ? throw new RequestRefusedException(403, $"{client.Caller.Name} lacks the permission {permission}")
             : database.DescribeAsync(
-                statement, client.Caller.UserOfReads, client.Asker, options.DefaultTimeout, cancellation);
+                statement,
+                client.Caller.UserOfReads,
+                client.Asker,
+                options.DefaultTimeout,
+                cancellation
+            );
 
     /// <summary>
     /// Sends a response that stays in memory until the client has read it. A large one first waits for a memory

@@ -13,8 +13,12 @@ namespace Graft.Server;
 /// <param name="logins">Authenticates the client.</param>
 /// <param name="isProtobuf">Whether messages are in protobuf rather than JSON.</param>
 internal sealed class HranaSocket(
-    WebSocket socket, RequestContext exchange, HranaResources desk, HttpLogins logins,
-    bool isProtobuf) : IAsyncDisposable
+    WebSocket socket,
+    RequestContext exchange,
+    HranaResources desk,
+    HttpLogins logins,
+    bool isProtobuf
+) : IAsyncDisposable
 {
     // Backpressure: stop reading from the socket while this many requests are outstanding.
     private const int OutstandingMax = 128;
@@ -50,9 +54,7 @@ internal sealed class HranaSocket(
         {
             try
             {
-                while (await ReceiveAsync())
-                {
-                }
+                while (await ReceiveAsync()) { }
 
                 await CloseAsync(WebSocketCloseStatus.NormalClosure, "");
             }
@@ -122,7 +124,9 @@ internal sealed class HranaSocket(
     {
         bool isStranger = _client is null;
         using var late = CancellationTokenSource.CreateLinkedTokenSource(
-            _gone.Token, isStranger ? _helloTimeout.Token : CancellationToken.None);
+            _gone.Token,
+            isStranger ? _helloTimeout.Token : CancellationToken.None
+        );
         ValueWebSocketReceiveResult piece = await socket.ReceiveAsync(Memory<byte>.Empty, late.Token);
         if (piece.MessageType == WebSocketMessageType.Close)
         {
@@ -188,7 +192,9 @@ internal sealed class HranaSocket(
         if (!client.Caller.IsSameAs(logins.Renew(client.Caller)))
         {
             throw new HranaException(
-                "AUTH_FAILED", "the login isn't valid any more, or has other rights; connect again");
+                "AUTH_FAILED",
+                "the login isn't valid any more, or has other rights; connect again"
+            );
         }
 
         try
@@ -212,7 +218,8 @@ internal sealed class HranaSocket(
             : await logins.IdentifyAsync(exchange.Http, token);
 
         // Open streams keep the permissions they were opened with, so a later hello must have the same ones.
-        string? why = caller is null ? "this takes a login: a token as authToken"
+        string? why =
+            caller is null ? "this takes a login: a token as authToken"
             : !TryAcquireSlot(caller) ? HranaResources.TooManySockets
             : _client?.Caller.IsUserOf(caller) == false ? "the login before had other rights; connect again"
             : null;
@@ -284,7 +291,11 @@ internal sealed class HranaSocket(
 
     private ValueTask SendAsync(PooledBufferWriter output) =>
         desk.SendAsync(
-            output.WrittenCount, _client?.Share ?? exchange.Share, () => SendWholeAsync(output), _gone.Token);
+            output.WrittenCount,
+            _client?.Share ?? exchange.Share,
+            () => SendWholeAsync(output),
+            _gone.Token
+        );
 
     private async ValueTask SendWholeAsync(PooledBufferWriter output)
     {
@@ -292,11 +303,13 @@ internal sealed class HranaSocket(
         try
         {
             bool isEnded = false;
-            await output.SendAsync(async (piece, isLast) =>
-            {
-                await socket.SendAsync(piece, MessageType, isLast, _gone.Token);
-                isEnded = isLast;
-            });
+            await output.SendAsync(
+                async (piece, isLast) =>
+                {
+                    await socket.SendAsync(piece, MessageType, isLast, _gone.Token);
+                    isEnded = isLast;
+                }
+            );
             if (!isEnded)
             {
                 await socket.SendAsync(ReadOnlyMemory<byte>.Empty, MessageType, endOfMessage: true, _gone.Token);

@@ -17,10 +17,13 @@ internal sealed class HranaSockets(HranaResources desk, HttpLogins logins, Cance
     private static readonly TimeSpan Beat = TimeSpan.FromSeconds(15);
 
     /// <summary>Returns the options for accepting a socket.</summary>
-    internal static WebSocketAcceptContext AcceptContextFor(string? version) => new()
-    {
-        SubProtocol = version, KeepAliveInterval = Beat, KeepAliveTimeout = Timeout.InfiniteTimeSpan,
-    };
+    internal static WebSocketAcceptContext AcceptContextFor(string? version) =>
+        new()
+        {
+            SubProtocol = version,
+            KeepAliveInterval = Beat,
+            KeepAliveTimeout = Timeout.InfiniteTimeSpan,
+        };
 
     /// <summary>Serves a socket until it closes.</summary>
     internal async Task ServeAsync(RequestContext exchange)
@@ -31,7 +34,9 @@ internal sealed class HranaSockets(HranaResources desk, HttpLogins logins, Cance
         {
             string known = string.Join(", ", Versions);
             await exchange.RespondAsync(
-                StatusCodes.Status400BadRequest, $"a WebSocket speaks one of these here: {known}");
+                StatusCodes.Status400BadRequest,
+                $"a WebSocket speaks one of these here: {known}"
+            );
             return;
         }
 
@@ -45,8 +50,7 @@ internal sealed class HranaSockets(HranaResources desk, HttpLogins logins, Cance
 
         desk.Sockets.Release(share, 1);
         using WebSocket socket = await exchange.Http.WebSockets.AcceptWebSocketAsync(AcceptContextFor(version));
-        await using var served = new HranaSocket(
-            socket, exchange, desk, logins, isProtobuf: version == Versions[0]);
+        await using var served = new HranaSocket(socket, exchange, desk, logins, isProtobuf: version == Versions[0]);
         await served.RunAsync(stopping);
     }
 }

@@ -62,7 +62,11 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
     /// <param name="cancellation">Canceled when the client disconnects.</param>
     /// <exception cref="OperationCanceledException">The client disconnected.</exception>
     internal async ValueTask RespondAsync(
-        HranaRequest request, HranaWriter writer, int id, CancellationToken cancellation)
+        HranaRequest request,
+        HranaWriter writer,
+        int id,
+        CancellationToken cancellation
+    )
     {
         try
         {
@@ -98,7 +102,9 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
                     break;
                 default:
                     throw new HranaException(
-                        HranaException.Malformed, $"a stream takes no request of the kind {request.Kind}");
+                        HranaException.Malformed,
+                        $"a stream takes no request of the kind {request.Kind}"
+                    );
             }
         }
         catch (Exception failure) when (HranaBatch.IsKnown(failure, cancellation))
@@ -122,7 +128,9 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
     /// <param name="steps">The steps of the batch.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
     internal async IAsyncEnumerable<HranaEntry> StreamAsync(
-        IReadOnlyList<HranaStep> steps, [EnumeratorCancellation] CancellationToken cancellation)
+        IReadOnlyList<HranaStep> steps,
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
         await foreach (HranaEntry entry in HranaBatch.StreamAsync(Connection, steps, cancellation))
         {
@@ -136,10 +144,16 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
     }
 
     private async ValueTask RunSequenceAsync(
-        HranaRequest request, HranaWriter writer, int id, CancellationToken cancellation)
+        HranaRequest request,
+        HranaWriter writer,
+        int id,
+        CancellationToken cancellation
+    )
     {
         SqlAnswer answer = await Connection.ExecuteAsync(
-            [SqlStatement.FromUtf8(request.Text.Sql.GetValueOrDefault())], cancellation);
+            [SqlStatement.FromUtf8(request.Text.Sql.GetValueOrDefault())],
+            cancellation
+        );
         if (answer.FirstFailure is { } failure)
         {
             writer.WriteError(HranaError.Of(failure), id);
@@ -151,7 +165,11 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
 
     // Output can't be retracted once the first step is written, so later failures are reported as step errors.
     private async ValueTask RunBatchAsync(
-        HranaRequest request, HranaWriter writer, int id, CancellationToken cancellation)
+        HranaRequest request,
+        HranaWriter writer,
+        int id,
+        CancellationToken cancellation
+    )
     {
         if (Open() is { } error)
         {
@@ -162,8 +180,9 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
         writer.BeginResponse(request.Kind, id);
         writer.BeginSteps();
         int step = 0;
-        await foreach (StepOutcome outcome in HranaBatch.RunAsync(
-            Connection, request.Steps, () => writer.IsFull, cancellation))
+        await foreach (
+            StepOutcome outcome in HranaBatch.RunAsync(Connection, request.Steps, () => writer.IsFull, cancellation)
+        )
         {
             writer.WriteStep(step++, outcome);
             _room.Release();
@@ -174,7 +193,11 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
     }
 
     private async ValueTask DescribeAsync(
-        HranaRequest request, HranaWriter writer, int id, CancellationToken cancellation)
+        HranaRequest request,
+        HranaWriter writer,
+        int id,
+        CancellationToken cancellation
+    )
     {
         SqlDescription description = await DescribeAsync(request.Text.Sql.GetValueOrDefault(), cancellation);
         if (description.Failure is { } failure)
@@ -189,8 +212,7 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
     }
 
     // Clients describe every statement they prepare, and run it only if that succeeds.
-    private async ValueTask<SqlDescription> DescribeAsync(
-        ReadOnlyMemory<byte> sql, CancellationToken cancellation)
+    private async ValueTask<SqlDescription> DescribeAsync(ReadOnlyMemory<byte> sql, CancellationToken cancellation)
     {
         var scan = StatementScan.Of(sql.Span);
         var statement = SqlStatement.FromUtf8(sql);
@@ -223,9 +245,11 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
             [
                 new SqlStatement(
                     $"SELECT * FROM ({query}\n) LIMIT 0",
-                    [.. parameters.Select(static name => new SqlParameter(name?[1..], SqlValue.Null))]),
+                    [.. parameters.Select(static name => new SqlParameter(name?[1..], SqlValue.Null))]
+                ),
             ],
-            cancellation);
+            cancellation
+        );
         return answer.Results is [SqlRows rows]
             ? new SqlDescription(parameters, rows.Columns) { IsReadOnly = true }
             : description;

@@ -52,7 +52,9 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
     {
         string random = Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(RandomBytes));
         return string.Create(
-            CultureInfo.InvariantCulture, $"{node.Value:x}.{random}{(isReplaceable ? Replaceable : "")}");
+            CultureInfo.InvariantCulture,
+            $"{node.Value:x}.{random}{(isReplaceable ? Replaceable : "")}"
+        );
     }
 
     /// <summary>Whether a new stream can replace the one with this baton.</summary>
@@ -121,7 +123,8 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
         {
             throw new HranaException(
                 "STREAM_BUSY",
-                "the answer of the cursor on this stream hasn't been read to its end; read it, and send this again")
+                "the answer of the cursor on this stream hasn't been read to its end; read it, and send this again"
+            )
             {
                 Status = 409,
             };
@@ -138,8 +141,10 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
     {
         lock (_gate)
         {
-            if (_kept.TryGetValue(baton, out (HttpStream Stream, ITimer Idle) kept)
-                && kept.Stream.Client.Caller.IsSameAs(caller))
+            if (
+                _kept.TryGetValue(baton, out (HttpStream Stream, ITimer Idle) kept)
+                && kept.Stream.Client.Caller.IsSameAs(caller)
+            )
             {
                 _kept.Remove(baton);
                 kept.Idle.Dispose();
@@ -147,11 +152,13 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
             }
         }
 
-        throw Gone(OwnerOf(baton) is { } owner && owner != node
-            ? $"the stream is on node {owner}, which can't be reached from node {node}; its transaction is rolled back"
-            : "the stream is gone: it has waited for too long, its baton was used before, or the node has restarted. "
-                + "A transaction that was open is rolled back. If you have sent COMMIT, look whether that has taken "
-                + "effect");
+        throw Gone(
+            OwnerOf(baton) is { } owner && owner != node
+                ? $"the stream is on node {owner}, which can't be reached from node {node}; its transaction is rolled back"
+                : "the stream is gone: it has waited for too long, its baton was used before, or the node has restarted. "
+                    + "A transaction that was open is rolled back. If you have sent COMMIT, look whether that has taken "
+                    + "effect"
+        );
     }
 
     /// <summary>Closes all streams.</summary>
@@ -209,7 +216,8 @@ internal sealed class HttpStream(HranaResources desk, HranaClient client, Connec
 {
     private static readonly HranaError Closed = new(
         "this wasn't run: a request before it has closed the stream; send it without a baton, on a new stream",
-        "STREAM_CLOSED");
+        "STREAM_CLOSED"
+    );
 
     private readonly HranaTexts _texts = desk.TextsFor(client);
 

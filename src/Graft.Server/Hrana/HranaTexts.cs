@@ -20,13 +20,17 @@ internal sealed class HranaTexts(MemoryBudget room, string owner, long requestBy
         if (sql is not { } bytes || id is not { } number || _texts.ContainsKey(number))
         {
             throw new HranaException(
-                "SQL_STORE_ERROR", $"the text lacks its number or its SQL, or number {id} is in use");
+                "SQL_STORE_ERROR",
+                $"the text lacks its number or its SQL, or number {id} is in use"
+            );
         }
 
         if (_isOver || !room.TryReserve(owner, bytes.Length))
         {
             throw new HranaException(
-                "SQL_STORE_TOO_MANY", "too many texts are stored; close some, or send the SQL itself");
+                "SQL_STORE_TOO_MANY",
+                "too many texts are stored; close some, or send the SQL itself"
+            );
         }
 
         // Copy the text so that the rest of the request body isn't retained.
@@ -76,8 +80,12 @@ internal sealed class HranaTexts(MemoryBudget room, string owner, long requestBy
     }
 
     private HranaStatement Resolve(HranaStatement statement, ref long left) =>
-        statement.Text.Id is null && statement.Text.Sql is not null ? statement
-        : statement with { Text = Find(statement.Text, ref left) };
+        statement.Text.Id is null && statement.Text.Sql is not null
+            ? statement
+            : statement with
+            {
+                Text = Find(statement.Text, ref left),
+            };
 
     private HranaText Find(HranaText text, ref long left)
     {
@@ -88,9 +96,12 @@ internal sealed class HranaTexts(MemoryBudget room, string owner, long requestBy
             case { Sql: null, Id: { } id } when _texts.TryGetValue(id, out byte[]? stored):
                 // Limit the expansion: a one-byte id can stand for a long text, and a request can contain many ids.
                 left -= stored.Length;
-                return left >= 0 ? new HranaText(stored, null)
+                return left >= 0
+                    ? new HranaText(stored, null)
                     : throw new HranaException(
-                        "SQLITE_TOOBIG", "the stored texts of the request are too long together");
+                        "SQLITE_TOOBIG",
+                        "the stored texts of the request are too long together"
+                    );
             case { Sql: null, Id: not null }:
                 throw new HranaException("SQL_NOT_FOUND", $"no text is stored as number {text.Id}");
             default:

@@ -64,7 +64,8 @@ internal sealed class KnownTransaction
         for (int item = _begin; item < _statements.Count; item++)
         {
             int step = item + 1;
-            outcomes[step] = item < failed ? StepOutcome.Of(results[item], _steps[step].Statement.WantsRows)
+            outcomes[step] =
+                item < failed ? StepOutcome.Of(results[item], _steps[step].Statement.WantsRows)
                 : item == failed ? StepOutcome.Failed(error!)
                 : default;
         }
@@ -84,9 +85,11 @@ internal sealed class KnownTransaction
     private static (int Item, HranaError? Error) FindFailure(SqlAnswer answer, SqlResult?[] results)
     {
         SqlFailure? failure = answer.FirstFailure;
-        int item = failure is null ? results.Length
+        int item =
+            failure is null ? results.Length
             : failure.Item >= 0 ? failure.Item
-            : Array.IndexOf(results, null) is >= 0 and var missing ? missing : results.Length;
+            : Array.IndexOf(results, null) is >= 0 and var missing ? missing
+            : results.Length;
         return (item, failure is null ? null : HranaError.Of(failure));
     }
 
@@ -101,8 +104,11 @@ internal sealed class KnownTransaction
         }
 
         // Leave a read-only transaction to the interactive path, which rejects writes.
-        if (first is not { Words: ["BEGIN", ..], Count: 1 } || first.Words.Contains("READONLY", StringComparer.Ordinal)
-            || _steps[_begin].Condition is not null)
+        if (
+            first is not { Words: ["BEGIN", ..], Count: 1 }
+            || first.Words.Contains("READONLY", StringComparer.Ordinal)
+            || _steps[_begin].Condition is not null
+        )
         {
             return false;
         }
@@ -140,26 +146,34 @@ internal sealed class KnownTransaction
     private bool HasExpectedEnding()
     {
         int at = _commit + 1;
-        bool rollsBack = at < _steps.Count
-            && _steps[at].Condition is HranaCondition.Not(HranaCondition.Ok(var step)) && step == _commit
+        bool rollsBack =
+            at < _steps.Count
+            && _steps[at].Condition is HranaCondition.Not(HranaCondition.Ok(var step))
+            && step == _commit
             && StatementScan.Of(TextOf(at)).Words is ["ROLLBACK"] or ["ROLLBACK", "TRANSACTION"];
         at++;
 
         // Foreign keys are switched back on after every request anyway.
-        bool switchesBack = _begin == 1 && at == _steps.Count - 1 && _steps[at].Condition is null
+        bool switchesBack =
+            _begin == 1
+            && at == _steps.Count - 1
+            && _steps[at].Condition is null
             && StatementScan.Of(TextOf(at)).Words is ["PRAGMA", "FOREIGN_KEYS", "", "ON" or "1" or "TRUE"];
         return rollsBack && (at == _steps.Count || switchesBack) && (_begin == 0 || switchesBack);
     }
 
     // Newer clients add the condition that a transaction is open, which is always true here.
-    private static bool NeedsSuccessOf(HranaCondition? condition, int step) => condition switch
-    {
-        HranaCondition.Ok(var needed) => needed == step,
-        HranaCondition.And(var all) => all.Contains(new HranaCondition.Ok(step)) && all.All(one =>
-            one is HranaCondition.Not(HranaCondition.IsAutocommit)
-                || (one is HranaCondition.Ok(var other) && other < step + 1)),
-        _ => false,
-    };
+    private static bool NeedsSuccessOf(HranaCondition? condition, int step) =>
+        condition switch
+        {
+            HranaCondition.Ok(var needed) => needed == step,
+            HranaCondition.And(var all) => all.Contains(new HranaCondition.Ok(step))
+                && all.All(one =>
+                    one is HranaCondition.Not(HranaCondition.IsAutocommit)
+                    || (one is HranaCondition.Ok(var other) && other < step + 1)
+                ),
+            _ => false,
+        };
 
     private ReadOnlySpan<byte> TextOf(int step) => _steps[step].Statement.Text.Sql.GetValueOrDefault().Span;
 }

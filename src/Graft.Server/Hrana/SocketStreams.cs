@@ -23,7 +23,10 @@ internal sealed class SocketStreams(HranaResources desk, HranaTexts texts, Cance
     /// The request refers to something that doesn't exist, or creates something that does.
     /// </exception>
     internal (SocketStream? Stream, Func<HranaWriter, ValueTask> Answer) Take(
-        HranaRequest request, int id, HranaClient client)
+        HranaRequest request,
+        int id,
+        HranaClient client
+    )
     {
         // Resolve stored texts now, because the next message may close them.
         HranaRequest resolved = texts.Resolve(request);
@@ -48,7 +51,8 @@ internal sealed class SocketStreams(HranaResources desk, HranaTexts texts, Cance
                 if (owner.Cursor is not null || !_cursors.TryAdd(request.CursorId, owner))
                 {
                     throw StreamError(
-                        $"cursor {request.CursorId} is open already, or stream {request.StreamId} has another one");
+                        $"cursor {request.CursorId} is open already, or stream {request.StreamId} has another one"
+                    );
                 }
 
                 owner.Cursor = new HranaCursor(owner.Stream, resolved.Steps, gone);

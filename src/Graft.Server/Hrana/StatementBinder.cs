@@ -22,12 +22,15 @@ internal static class StatementBinder
             throw scan.Count == 0
                 ? new HranaException("SQL_NO_STATEMENT", "the text has no statement")
                 : new HranaException(
-                    "SQL_MANY_STATEMENTS", "the text has several statements; send each by itself, or a sequence");
+                    "SQL_MANY_STATEMENTS",
+                    "the text has several statements; send each by itself, or a sequence"
+                );
         }
 
-        return SqlStatement.FromUtf8(sql, scan.ParameterCount + statement.Positional.Count + statement.Named.Count > 0
-            ? Bind(statement, scan)
-            : null);
+        return SqlStatement.FromUtf8(
+            sql,
+            scan.ParameterCount + statement.Positional.Count + statement.Named.Count > 0 ? Bind(statement, scan) : null
+        );
     }
 
     // The database binds named values by name, and the others in parameter number order.
@@ -38,7 +41,8 @@ internal static class StatementBinder
             throw new HranaException(
                 Invalid,
                 $"there are {statement.Positional.Count} arguments, and the statement has {scan.ParameterCount} "
-                    + "parameters");
+                    + "parameters"
+            );
         }
 
         var named = new Dictionary<int, SqlValue>();
@@ -65,8 +69,10 @@ internal static class StatementBinder
             string? name = names[number - 1];
             if (!named.TryGetValue(number, out SqlValue value))
             {
-                value = number <= statement.Positional.Count ? statement.Positional[number - 1]
-                    : throw new HranaException(Invalid, $"parameter {name ?? $"{number}"} has no argument");
+                value =
+                    number <= statement.Positional.Count
+                        ? statement.Positional[number - 1]
+                        : throw new HranaException(Invalid, $"parameter {name ?? $"{number}"} has no argument");
             }
 
             // The database identifies parameters by name without the prefix character.

@@ -17,9 +17,7 @@ internal sealed class StatementScan
     private readonly List<string> _words = [];
     private readonly Dictionary<string, int> _names = new(StringComparer.Ordinal);
 
-    private StatementScan()
-    {
-    }
+    private StatementScan() { }
 
     /// <summary>The number of statements. 2 means two or more.</summary>
     internal int Count { get; private set; }
@@ -60,7 +58,7 @@ internal sealed class StatementScan
     private void Read(ReadOnlySpan<byte> statement)
     {
         const int WordsMax = 8;
-        for (int at = 0; at < statement.Length;)
+        for (int at = 0; at < statement.Length; )
         {
             int end = SqlTokenReader.EndOf(statement, at, out SqlTokenKind kind);
             ReadOnlySpan<byte> token = statement[at..end];
@@ -87,9 +85,11 @@ internal sealed class StatementScan
     {
         if (parameter is [(byte)'?', .. var digits])
         {
-            int number = digits.IsEmpty ? ParameterCount + 1
+            int number =
+                digits.IsEmpty ? ParameterCount + 1
                 : int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int said)
-                    && said <= NumberMax ? said
+                && said <= NumberMax
+                    ? said
                 : 0;
             ParameterCount = Math.Max(ParameterCount, number);
         }

@@ -16,12 +16,13 @@ internal readonly record struct StepOutcome(SqlResult? Result, HranaError? Error
     /// <summary>Converts a database result.</summary>
     /// <param name="result">The result. Null means no change.</param>
     /// <param name="wantsRows">Whether the client wants the result rows.</param>
-    internal static StepOutcome Of(SqlResult? result, bool wantsRows) => result switch
-    {
-        null => Done,
-        SqlFailure failure => Failed(HranaError.Of(failure)),
-        _ => new StepOutcome(result, null, wantsRows),
-    };
+    internal static StepOutcome Of(SqlResult? result, bool wantsRows) =>
+        result switch
+        {
+            null => Done,
+            SqlFailure failure => Failed(HranaError.Of(failure)),
+            _ => new StepOutcome(result, null, wantsRows),
+        };
 
     internal static StepOutcome Failed(HranaError error) => new(null, error, WantsRows: false);
 }

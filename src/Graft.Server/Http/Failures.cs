@@ -16,8 +16,17 @@ internal static class Failures
     private const string Rejected = "rejected";
     private const string Unknown = "unknown";
 
-    internal static bool IsKnown(Exception failure) => failure is RequestRefusedException or GraftException or BadHttpRequestException or ApplyHaltedException
-        or SnapshotException or DiskException or NotSupportedException or OperationCanceledException || IsOfChunk(failure);
+    internal static bool IsKnown(Exception failure) =>
+        failure
+            is RequestRefusedException
+                or GraftException
+                or BadHttpRequestException
+                or ApplyHaltedException
+                or SnapshotException
+                or DiskException
+                or NotSupportedException
+                or OperationCanceledException
+        || IsOfChunk(failure);
 
     // The web server throws its own exception type for every other malformed body, but treats a chunk size that
     // overflows 32 bits as a broken connection.
@@ -27,15 +36,17 @@ internal static class Failures
     /// Returns rqlite's message for a failure, followed by details of unreachable nodes. Uses the exception's own
     /// message if rqlite has none.
     /// </summary>
-    internal static string Text(Exception failure) => failure switch
-    {
-        RejectedException { Reason: RejectReason.NotLeader } => "leader not found",
-        RejectedException { Reason: RejectReason.NoLeader or RejectReason.NoQuorum }
-            or ReadFailedException { Reason: RejectReason.NoLeader or RejectReason.NoQuorum } => $"leader not found: {failure.Message}",
-        BadHttpRequestException { StatusCode: StatusCodes.Status408RequestTimeout } =>
-            "the body has come too slowly, or has stopped coming",
-        _ => failure.Message,
-    };
+    internal static string Text(Exception failure) =>
+        failure switch
+        {
+            RejectedException { Reason: RejectReason.NotLeader } => "leader not found",
+            RejectedException { Reason: RejectReason.NoLeader or RejectReason.NoQuorum }
+            or ReadFailedException { Reason: RejectReason.NoLeader or RejectReason.NoQuorum } =>
+                $"leader not found: {failure.Message}",
+            BadHttpRequestException { StatusCode: StatusCodes.Status408RequestTimeout } =>
+                "the body has come too slowly, or has stopped coming",
+            _ => failure.Message,
+        };
 
     /// <summary>Closes the connection after a rejected data request.</summary>
     /// <remarks>
@@ -73,14 +84,17 @@ internal static class Failures
             SetUnknown(context);
             headers["X-Graft-Write"] = Describe(unknown.Write);
         }
-        else if (failure is RejectedException { Reason: not (RejectReason.SessionExpired or RejectReason.AnswerForgotten) })
+        else if (
+            failure is RejectedException { Reason: not (RejectReason.SessionExpired or RejectReason.AnswerForgotten) }
+        )
         {
             headers[Outcome] = Rejected;
         }
 
         if (failure is OverloadedException overloaded)
         {
-            headers.RetryAfter = Math.Max(1, Math.Ceiling(overloaded.RetryAfter.TotalSeconds)).ToString(CultureInfo.InvariantCulture);
+            headers.RetryAfter = Math.Max(1, Math.Ceiling(overloaded.RetryAfter.TotalSeconds))
+                .ToString(CultureInfo.InvariantCulture);
         }
 
         EndConnection(context);
@@ -94,34 +108,42 @@ internal static class Failures
         List<string> parts = [];
         if (write.Entry != default)
         {
-            parts.Add(string.Create(CultureInfo.InvariantCulture, $"entry={write.Entry.Term.Value}.{write.Entry.Index.Value}"));
+            parts.Add(
+                string.Create(CultureInfo.InvariantCulture, $"entry={write.Entry.Term.Value}.{write.Entry.Index.Value}")
+            );
         }
 
         if (write.Session != 0)
         {
-            parts.Add(string.Create(CultureInfo.InvariantCulture, $"session={write.Session}&sequence={write.Sequence}"));
+            parts.Add(
+                string.Create(CultureInfo.InvariantCulture, $"session={write.Session}&sequence={write.Sequence}")
+            );
         }
 
         return string.Join('&', parts);
     }
 
     /// <summary>Returns the HTTP status for a failure.</summary>
-    internal static int StatusOf(Exception failure) => failure switch
-    {
-        RequestRefusedException refused => refused.Status,
-        BadHttpRequestException bad => bad.StatusCode,
-        MembershipRefusedException => StatusCodes.Status409Conflict,
-        SessionExpiredException or RejectedException { Reason: RejectReason.SessionExpired } => StatusCodes.Status409Conflict,
-        TransactionRefusedException => StatusCodes.Status409Conflict,
-        RejectedException { Reason: RejectReason.Unauthorized } => StatusCodes.Status403Forbidden,
-        RejectedException { Reason: RejectReason.TooLarge } => StatusCodes.Status413PayloadTooLarge,
-        RejectedException { Reason: RejectReason.DiskFull } or DiskException { Error: DiskError.NoSpace } => StatusCodes.Status507InsufficientStorage,
-        RejectedException { Reason: RejectReason.Malformed or RejectReason.NoSuchGroup } => StatusCodes.Status400BadRequest,
-        ReadFailedException { Reason: RejectReason.Superseded } => StatusCodes.Status410Gone,
-        RejectedException or ReadFailedException or ApplyHaltedException => StatusCodes.Status503ServiceUnavailable,
-        UnknownOutcomeException or OperationCanceledException => StatusCodes.Status504GatewayTimeout,
-        NotSupportedException => StatusCodes.Status501NotImplemented,
-        _ when IsOfChunk(failure) => StatusCodes.Status400BadRequest,
-        _ => StatusCodes.Status500InternalServerError,
-    };
+    internal static int StatusOf(Exception failure) =>
+        failure switch
+        {
+            RequestRefusedException refused => refused.Status,
+            BadHttpRequestException bad => bad.StatusCode,
+            MembershipRefusedException => StatusCodes.Status409Conflict,
+            SessionExpiredException or RejectedException { Reason: RejectReason.SessionExpired } =>
+                StatusCodes.Status409Conflict,
+            TransactionRefusedException => StatusCodes.Status409Conflict,
+            RejectedException { Reason: RejectReason.Unauthorized } => StatusCodes.Status403Forbidden,
+            RejectedException { Reason: RejectReason.TooLarge } => StatusCodes.Status413PayloadTooLarge,
+            RejectedException { Reason: RejectReason.DiskFull } or DiskException { Error: DiskError.NoSpace } =>
+                StatusCodes.Status507InsufficientStorage,
+            RejectedException { Reason: RejectReason.Malformed or RejectReason.NoSuchGroup } =>
+                StatusCodes.Status400BadRequest,
+            ReadFailedException { Reason: RejectReason.Superseded } => StatusCodes.Status410Gone,
+            RejectedException or ReadFailedException or ApplyHaltedException => StatusCodes.Status503ServiceUnavailable,
+            UnknownOutcomeException or OperationCanceledException => StatusCodes.Status504GatewayTimeout,
+            NotSupportedException => StatusCodes.Status501NotImplemented,
+            _ when IsOfChunk(failure) => StatusCodes.Status400BadRequest,
+            _ => StatusCodes.Status500InternalServerError,
+        };
 }

@@ -6,7 +6,14 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server;
 
 /// <summary>The context of one HTTP request, with its parsed query parameters.</summary>
-internal sealed class RequestContext(HttpContext context, QueryParameters parameters, ServerOptions options, MemoryBudget bodies, MemoryBudget answers, GcTrigger? spent) : IDisposable
+internal sealed class RequestContext(
+    HttpContext context,
+    QueryParameters parameters,
+    ServerOptions options,
+    MemoryBudget bodies,
+    MemoryBudget answers,
+    GcTrigger? spent
+) : IDisposable
 {
     private const int BytesPerValue = 100;
 
@@ -36,12 +43,16 @@ internal sealed class RequestContext(HttpContext context, QueryParameters parame
     internal Caller Caller { get; private set; } = Caller.Anybody;
 
     /// <summary>The user and address, by which the node shares its read connections fairly.</summary>
-    internal (string User, string Address) Asker => (Caller.Name, LoginThrottle.AddressKeyOf(context.Connection.RemoteIpAddress));
+    internal (string User, string Address) Asker =>
+        (Caller.Name, LoginThrottle.AddressKeyOf(context.Connection.RemoteIpAddress));
 
     /// <summary>
     /// The key by which memory is shared fairly: the user, or the address if there is no authentication.
     /// </summary>
-    internal string Share => _share ??= Caller.Login is null ? LoginThrottle.AddressKeyOf(context.Connection.RemoteIpAddress) : $"user {Caller.Name}";
+    internal string Share =>
+        _share ??= Caller.Login is null
+            ? LoginThrottle.AddressKeyOf(context.Connection.RemoteIpAddress)
+            : $"user {Caller.Name}";
 
     /// <summary>Whether the response is embedded in a gRPC response, which has its own status for failures.</summary>
     internal bool IsWithinCall { get; init; }
@@ -50,7 +61,8 @@ internal sealed class RequestContext(HttpContext context, QueryParameters parame
     internal CancellationToken Aborted => context.RequestAborted;
 
     /// <summary>The timeout of the whole request.</summary>
-    internal TimeSpan Timeout => parameters.Duration("timeout") is { } timeout && timeout > TimeSpan.Zero ? timeout : options.DefaultTimeout;
+    internal TimeSpan Timeout =>
+        parameters.Duration("timeout") is { } timeout && timeout > TimeSpan.Zero ? timeout : options.DefaultTimeout;
 
     /// <summary>The elapsed time, if the client requested timings.</summary>
     internal TimeSpan? Elapsed => parameters.Has("timings") ? TimeProvider.System.GetElapsedTime(_began) : null;
@@ -58,8 +70,12 @@ internal sealed class RequestContext(HttpContext context, QueryParameters parame
     /// <summary>The bytes of the request memory budget used by the body read so far.</summary>
     internal long BodyBytes => _bodyBytes;
 
-    internal bool WantsLines => parameters.Find("format") == "ndjson"
-        || (parameters.Find("format") is null && Request.Headers.Accept.ToString().Contains("application/x-ndjson", StringComparison.OrdinalIgnoreCase));
+    internal bool WantsLines =>
+        parameters.Find("format") == "ndjson"
+        || (
+            parameters.Find("format") is null
+            && Request.Headers.Accept.ToString().Contains("application/x-ndjson", StringComparison.OrdinalIgnoreCase)
+        );
 
     internal void SetHeader(string name, string value) => Response.Headers[name] = value;
 
@@ -85,7 +101,10 @@ internal sealed class RequestContext(HttpContext context, QueryParameters parame
     {
         if (Caller.Lacks(needs) is { } permission)
         {
-            throw new RequestRefusedException(StatusCodes.Status403Forbidden, $"{Caller.Name} lacks the permission {permission}");
+            throw new RequestRefusedException(
+                StatusCodes.Status403Forbidden,
+                $"{Caller.Name} lacks the permission {permission}"
+            );
         }
     }
 
@@ -97,10 +116,18 @@ internal sealed class RequestContext(HttpContext context, QueryParameters parame
     internal void ThrowIfCompressed()
     {
         string encoding = Request.Headers.ContentEncoding.ToString();
-        if (encoding.Length > 0 && encoding.Split(',', StringSplitOptions.TrimEntries)
-            .Intersect(Compressions, StringComparer.OrdinalIgnoreCase).Any())
+        if (
+            encoding.Length > 0
+            && encoding
+                .Split(',', StringSplitOptions.TrimEntries)
+                .Intersect(Compressions, StringComparer.OrdinalIgnoreCase)
+                .Any()
+        )
         {
-            throw new RequestRefusedException(StatusCodes.Status415UnsupportedMediaType, $"the body is compressed ({encoding}), and isn't unpacked here; send it as it is, without Content-Encoding");
+            throw new RequestRefusedException(
+                StatusCodes.Status415UnsupportedMediaType,
+                $"the body is compressed ({encoding}), and isn't unpacked here; send it as it is, without Content-Encoding"
+            );
         }
     }
 
@@ -140,12 +167,14 @@ internal sealed class RequestContext(HttpContext context, QueryParameters parame
         {
             throw new RequestRefusedException(
                 StatusCodes.Status408RequestTimeout,
-                $"without a login a body has to come within {UnauthenticatedLimits.TimeMax.TotalSeconds} s");
+                $"without a login a body has to come within {UnauthenticatedLimits.TimeMax.TotalSeconds} s"
+            );
         }
 
         throw new RequestRefusedException(
             StatusCodes.Status413PayloadTooLarge,
-            $"without a login a body has up to {Most} bytes, and this one has more");
+            $"without a login a body has up to {Most} bytes, and this one has more"
+        );
     }
 
     private async ValueTask<ReadOnlyMemory<byte>> ReadKnownAsync()
@@ -160,7 +189,10 @@ internal sealed class RequestContext(HttpContext context, QueryParameters parame
                 _bodyBytes += read.Buffer.Length;
                 if (_bodyBytes > options.RequestBytesMax)
                 {
-                    throw new RequestRefusedException(StatusCodes.Status413PayloadTooLarge, $"the body is longer than {options.RequestBytesMax} bytes");
+                    throw new RequestRefusedException(
+                        StatusCodes.Status413PayloadTooLarge,
+                        $"the body is longer than {options.RequestBytesMax} bytes"
+                    );
                 }
 
                 foreach (ReadOnlyMemory<byte> segment in read.Buffer)
@@ -191,7 +223,10 @@ internal sealed class RequestContext(HttpContext context, QueryParameters parame
         long bytes = BytesPerValue * ValueCount.In(body.Span);
         if (bytes > bodies.PerOwnerMax - _bodyBytes)
         {
-            throw new RequestRefusedException(StatusCodes.Status413PayloadTooLarge, "the request has more values than fit in memory; send them in several");
+            throw new RequestRefusedException(
+                StatusCodes.Status413PayloadTooLarge,
+                "the request has more values than fit in memory; send them in several"
+            );
         }
 
         TakeBody(bytes);
@@ -213,7 +248,8 @@ internal sealed class RequestContext(HttpContext context, QueryParameters parame
             static reader => ((PipeReader)reader!).CancelPendingRead(),
             Request.BodyReader,
             RequestLimits.BodyPauseMax,
-            System.Threading.Timeout.InfiniteTimeSpan);
+            System.Threading.Timeout.InfiniteTimeSpan
+        );
         ReadResult read = await reading;
         if (!read.IsCanceled)
         {
@@ -223,14 +259,18 @@ internal sealed class RequestContext(HttpContext context, QueryParameters parame
         Request.BodyReader.AdvanceTo(read.Buffer.End);
         throw new RequestRefusedException(
             StatusCodes.Status408RequestTimeout,
-            $"nothing of the body has come for {RequestLimits.BodyPauseMax.TotalSeconds} s");
+            $"nothing of the body has come for {RequestLimits.BodyPauseMax.TotalSeconds} s"
+        );
     }
 
     private void TakeBody(long bytes)
     {
         if (!bodies.TryReserve(Share, bytes))
         {
-            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, "too many bytes of requests are under way; try again");
+            throw new RequestRefusedException(
+                StatusCodes.Status503ServiceUnavailable,
+                "too many bytes of requests are under way; try again"
+            );
         }
     }
 
@@ -242,7 +282,12 @@ internal sealed class RequestContext(HttpContext context, QueryParameters parame
         long kept = _bodyBytes;
         _bodyBytes = 0;
         string share = Share;
-        _ = end.ContinueWith(_ => bodies.Release(share, kept), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        _ = end.ContinueWith(
+            _ => bodies.Release(share, kept),
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default
+        );
     }
 
     /// <summary>
@@ -335,7 +380,8 @@ internal sealed class RequestContext(HttpContext context, QueryParameters parame
     // Enough for two copies, capped at one client's share.
     private long ReservationFor(int bytesMax) => Math.Min(2L * bytesMax, answers.PerOwnerMax);
 
-    private static RequestRefusedException TooManyResponses() => new(StatusCodes.Status503ServiceUnavailable, "too many bytes of answers are under way; try again");
+    private static RequestRefusedException TooManyResponses() =>
+        new(StatusCodes.Status503ServiceUnavailable, "too many bytes of answers are under way; try again");
 
     /// <summary>Releases the memory reserved for the body and the response.</summary>
     public void Dispose()

@@ -29,19 +29,29 @@ internal sealed record Route(string Path, RequiredPermission Needs, bool IsPrefi
     /// <summary>The permission required for methods other than <c>GET</c>, if different.</summary>
     internal RequiredPermission? NeedsToChange { get; init; }
 
-    internal string Methods => string.Join(", ", new[] { (Get, "GET"), (Post, "POST"), (Delete, "DELETE") }.Where(static each => each.Item1 is not null).Select(static each => each.Item2));
+    internal string Methods =>
+        string.Join(
+            ", ",
+            new[] { (Get, "GET"), (Post, "POST"), (Delete, "DELETE") }
+                .Where(static each => each.Item1 is not null)
+                .Select(static each => each.Item2)
+        );
 
     /// <summary>The supported methods including <c>HEAD</c>, for the <c>Allow</c> header.</summary>
     internal string Allowed => Get is null || IsStream ? Methods : $"{Methods}, HEAD";
 
     internal bool Matches(string path) => IsPrefix ? path.StartsWith(Path, StringComparison.Ordinal) : path == Path;
 
-    internal RequiredPermission NeedsOf(string method) => method == HttpMethods.Get || method == HttpMethods.Head ? Needs : NeedsToChange ?? Needs;
+    internal RequiredPermission NeedsOf(string method) =>
+        method == HttpMethods.Get || method == HttpMethods.Head ? Needs : NeedsToChange ?? Needs;
 
     /// <summary>
     /// Returns the handler for a method. <c>HEAD</c> uses the <c>GET</c> handler, and the web server sends only the
     /// headers (RFC 9110, section 9.3.2).
     /// </summary>
     internal Func<RequestContext, Task>? HandlerOf(string method) =>
-        method == HttpMethods.Get || (method == HttpMethods.Head && !IsStream) ? Get : method == HttpMethods.Post ? Post : method == HttpMethods.Delete ? Delete : null;
+        method == HttpMethods.Get || (method == HttpMethods.Head && !IsStream) ? Get
+        : method == HttpMethods.Post ? Post
+        : method == HttpMethods.Delete ? Delete
+        : null;
 }

@@ -36,7 +36,8 @@ internal sealed class AccountMonitor(SqliteStateMachine machine, TimeProvider ti
             }
 
             GroupView view = group.View;
-            AccountState state = view.IsWitness ? AccountState.Witness
+            AccountState state =
+                view.IsWitness ? AccountState.Witness
                 : view.Halted is not null ? AccountState.Halted
                 : view.Removed is not null ? AccountState.Removed
                 : view.IsRestoring ? AccountState.Restoring
@@ -46,15 +47,16 @@ internal sealed class AccountMonitor(SqliteStateMachine machine, TimeProvider ti
         }
     }
 
-    private bool IsAboutToBeCurrent => State switch
-    {
-        AccountState.CatchingUp => true,
+    private bool IsAboutToBeCurrent =>
+        State switch
+        {
+            AccountState.CatchingUp => true,
 
-        // A node that has just started loads its own snapshot, which is quick if the database is already on disk.
-        AccountState.Restoring => _confirmedVersion < 0,
-        AccountState.Rebuilding => _group?.View is { Leader: not null, Halted: null, Removed: null },
-        _ => false,
-    };
+            // A node that has just started loads its own snapshot, which is quick if the database is already on disk.
+            AccountState.Restoring => _confirmedVersion < 0,
+            AccountState.Rebuilding => _group?.View is { Leader: not null, Halted: null, Removed: null },
+            _ => false,
+        };
 
     /// <summary>Starts monitoring the group that replicates the accounts.</summary>
     internal void Attach(GraftGroup group)
@@ -75,8 +77,7 @@ internal sealed class AccountMonitor(SqliteStateMachine machine, TimeProvider ti
         do
         {
             await Task.Delay(PollInterval, time, cancellationToken);
-        }
-        while (IsAboutToBeCurrent && time.GetElapsedTime(start) < MaxWait);
+        } while (IsAboutToBeCurrent && time.GetElapsedTime(start) < MaxWait);
     }
 
     private AccountState Confirm(GraftGroup group, GroupView view)

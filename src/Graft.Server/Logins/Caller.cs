@@ -28,7 +28,8 @@ internal sealed record Caller(string Name, AccountRights Rights, Login? Login = 
     /// <summary>
     /// The identity that is authorized at the log position of each write; null if access does not depend on accounts.
     /// </summary>
-    internal CommandSender? Sender => GetSender is not null ? GetSender()
+    internal CommandSender? Sender =>
+        GetSender is not null ? GetSender()
         : AccountName is { } user ? CommandSender.Of(user, Rights, Login!, ProvedBy!)
         : null;
 
@@ -48,8 +49,10 @@ internal sealed record Caller(string Name, AccountRights Rights, Login? Login = 
 
     /// <summary>Whether the other caller has the same login and is subject to the same permission checks.</summary>
     internal bool IsSameAs(Caller? other) =>
-        other is not null && other.Login == Login
-        && other.UserOfWrites == UserOfWrites && other.UserOfReads == UserOfReads;
+        other is not null
+        && other.Login == Login
+        && other.UserOfWrites == UserOfWrites
+        && other.UserOfReads == UserOfReads;
 
     /// <summary>
     /// Whether the other caller is the same user with the same permission checks, possibly with a different login.
@@ -60,16 +63,20 @@ internal sealed record Caller(string Name, AccountRights Rights, Login? Login = 
     private bool MayReadAll => Rights.IsAdministrator || Rights.Everywhere.HasFlag(TableAccess.Read);
 
     /// <summary>Returns the permission that the caller lacks, or null if it has the required ones.</summary>
-    internal string? Lacks(RequiredPermission needs) => needs switch
-    {
-        RequiredPermission.Reading =>
-            Rights.MaySomewhere(TableAccess.Read) ? null : "read (or read:TABLE for single tables)",
-        RequiredPermission.Writing =>
-            Rights.MaySomewhere(TableAccess.Write) ? null : "write (or write:TABLE for single tables)",
-        RequiredPermission.ReadingAll => MayReadAll ? null : "read",
-        RequiredPermission.Everything =>
-            Rights.IsFull ? null : Rights.Everywhere.HasFlag(TableAccess.Read) ? "write" : "read",
-        RequiredPermission.Administrator => Rights.IsAdministrator ? null : "admin",
-        _ => null,
-    };
+    internal string? Lacks(RequiredPermission needs) =>
+        needs switch
+        {
+            RequiredPermission.Reading => Rights.MaySomewhere(TableAccess.Read)
+                ? null
+                : "read (or read:TABLE for single tables)",
+            RequiredPermission.Writing => Rights.MaySomewhere(TableAccess.Write)
+                ? null
+                : "write (or write:TABLE for single tables)",
+            RequiredPermission.ReadingAll => MayReadAll ? null : "read",
+            RequiredPermission.Everything => Rights.IsFull ? null
+            : Rights.Everywhere.HasFlag(TableAccess.Read) ? "write"
+            : "read",
+            RequiredPermission.Administrator => Rights.IsAdministrator ? null : "admin",
+            _ => null,
+        };
 }

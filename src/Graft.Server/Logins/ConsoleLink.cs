@@ -15,8 +15,8 @@ public static class ConsoleLink
     public static string OfSecret(string secret, DateTimeOffset now)
     {
         var login = new Login(LoginKind.Secret, Credential.OfSecret(secret).Name, 0);
-        return SessionTicket.NewLink(
-            login, now + CookieAuthentication.LinkLifetime, now + CookieAuthentication.Lifetime)
+        return SessionTicket
+            .NewLink(login, now + CookieAuthentication.LinkLifetime, now + CookieAuthentication.Lifetime)
             .Write(SessionTicket.KeyOf(secret), Verifier.OfSecret(secret), NodeAuthenticator.All);
     }
 }

@@ -16,7 +16,11 @@ namespace Graft.Server;
 /// <param name="ended">The revoked cookies.</param>
 /// <param name="time">The clock.</param>
 internal sealed class CookieAuthentication(
-    NodeAuthenticator desk, ClusterId cluster, RevokedSessions ended, TimeProvider time)
+    NodeAuthenticator desk,
+    ClusterId cluster,
+    RevokedSessions ended,
+    TimeProvider time
+)
 {
     /// <summary>The header that the console sends as CSRF protection. Pages from other origins can't send it.</summary>
     internal const string Header = "X-Graft";
@@ -39,19 +43,25 @@ internal sealed class CookieAuthentication(
     /// </exception>
     internal (Caller Caller, DateTimeOffset Expires)? Identify(HttpRequest request)
     {
-        if (request.Cookies[Cookie] is not { Length: > 0 } text
+        if (
+            request.Cookies[Cookie] is not { Length: > 0 } text
             || Check(text, isLink: false) is not var (caller, ticket)
-            || request.Headers["Sec-Fetch-Site"].ToString() is not ("" or "same-origin" or "none"))
+            || request.Headers["Sec-Fetch-Site"].ToString() is not ("" or "same-origin" or "none")
+        )
         {
             return null;
         }
 
         // A WebSocket request isn't safe: any operation can follow, and a page can't add a header to it.
-        bool isSafe = (HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method))
+        bool isSafe =
+            (HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method))
             && !request.HttpContext.WebSockets.IsWebSocketRequest;
-        return isSafe || IsOfConsole(request) ? (caller, ticket.Expires) : throw new RequestRefusedException(
-            StatusCodes.Status403Forbidden,
-            $"with a cookie, a request that may change something needs the header {Header}");
+        return isSafe || IsOfConsole(request)
+            ? (caller, ticket.Expires)
+            : throw new RequestRefusedException(
+                StatusCodes.Status403Forbidden,
+                $"with a cookie, a request that may change something needs the header {Header}"
+            );
     }
 
     internal static bool IsOfConsole(HttpRequest request) => request.Headers.ContainsKey(Header);
@@ -110,18 +120,20 @@ internal sealed class CookieAuthentication(
 
             // A link created by an earlier version contains no session expiry.
             return _used.Count < LinksMax && _used.TryAdd(ticket.Number, ticket.Expires)
-                ? (caller, ticket.Ends > now ? ticket.Ends : null) : null;
+                ? (caller, ticket.Ends > now ? ticket.Ends : null)
+                : null;
         }
     }
 
-    private static CookieOptions OptionsFor(HttpContext context, TimeSpan? lifetime) => new()
-    {
-        HttpOnly = true,
-        SameSite = SameSiteMode.Strict,
-        Secure = context.Request.IsHttps,
-        MaxAge = lifetime,
-        IsEssential = true,
-    };
+    private static CookieOptions OptionsFor(HttpContext context, TimeSpan? lifetime) =>
+        new()
+        {
+            HttpOnly = true,
+            SameSite = SameSiteMode.Strict,
+            Secure = context.Request.IsHttps,
+            MaxAge = lifetime,
+            IsEssential = true,
+        };
 
     private string Write(SessionTicket ticket, Caller caller) =>
         ticket.Write(desk.PageKeys[0], caller.ProvedBy!, caller.Rights);
@@ -140,10 +152,14 @@ internal sealed class CookieAuthentication(
 
     private (Caller Caller, SessionTicket Ticket)? Verify(string text, bool isLink)
     {
-        if (SessionTicket.Read(text, out byte[] signature) is not { } ticket
-            || ticket.IsLink != isLink || ticket.Expires <= time.GetUtcNow() || ended.Has(ticket.Number)
+        if (
+            SessionTicket.Read(text, out byte[] signature) is not { } ticket
+            || ticket.IsLink != isLink
+            || ticket.Expires <= time.GetUtcNow()
+            || ended.Has(ticket.Number)
             || desk.Find(ticket.Kind, ticket.Name) is not { } verifier
-            || desk.CallerOf(new Login(ticket.Kind, ticket.Name, 0), verifier) is not { } caller)
+            || desk.CallerOf(new Login(ticket.Kind, ticket.Name, 0), verifier) is not { } caller
+        )
         {
             return null;
         }

@@ -33,7 +33,10 @@ internal sealed class FairSemaphore<TKey>(int places)
             others.Enqueue(turn);
         }
 
-        using CancellationTokenRegistration registration = cancellation.UnsafeRegister(static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token), turn);
+        using CancellationTokenRegistration registration = cancellation.UnsafeRegister(
+            static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token),
+            turn
+        );
         await turn.Task;
     }
 

@@ -91,7 +91,9 @@ internal sealed class HttpLogins(NodeAuthenticator desk, CookieAuthentication? p
 
     /// <summary>Returns the challenge that a client needs to authenticate its next request with a proof.</summary>
     internal async ValueTask<(byte[] Nonce, Verifier Verifier)> ChallengeAsync(
-        Login login, CancellationToken cancellationToken)
+        Login login,
+        CancellationToken cancellationToken
+    )
     {
         if (!IsOn)
         {
@@ -128,16 +130,20 @@ internal sealed class HttpLogins(NodeAuthenticator desk, CookieAuthentication? p
     private async ValueTask<Caller?> IdentifyAsync(HttpContext context, RequestProof? proof)
     {
         await desk.WaitForAccountsAsync(proof?.Login.Kind, context.RequestAborted);
-        if (proof?.Login is not { Kind: LoginKind.User or LoginKind.Token or LoginKind.Secret } login
-            || !_nonces.IsOurs(proof.Nonce.Span))
+        if (
+            proof?.Login is not { Kind: LoginKind.User or LoginKind.Token or LoginKind.Secret } login
+            || !_nonces.IsOurs(proof.Nonce.Span)
+        )
         {
             return null;
         }
 
         string target = context.Features.Get<IHttpRequestFeature>()?.RawTarget ?? "";
         string place = LoginThrottle.AddressKeyOf(context.Connection.RemoteIpAddress);
-        if (login.Kind == LoginKind.User
-            && !await desk.Throttle.WaitAsync(place, login.Name, LoginThrottle.WaitMax, context.RequestAborted))
+        if (
+            login.Kind == LoginKind.User
+            && !await desk.Throttle.WaitAsync(place, login.Name, LoginThrottle.WaitMax, context.RequestAborted)
+        )
         {
             throw TooMany(context, TooManyAlike);
         }
@@ -163,7 +169,9 @@ internal sealed class HttpLogins(NodeAuthenticator desk, CookieAuthentication? p
 
         Verifier? current = desk.Find(login.Kind, login.Name);
         string place = LoginThrottle.AddressKeyOf(context.Connection.RemoteIpAddress);
-        return login.Kind == LoginKind.Token ? IdentifyToken(login, secret, current, place) : await IdentifyUserAsync(context, login, secret, current, place);
+        return login.Kind == LoginKind.Token
+            ? IdentifyToken(login, secret, current, place)
+            : await IdentifyUserAsync(context, login, secret, current, place);
     }
 
     /// <summary>Somebody who has been let in, with the rights of now; null if it wouldn't be let in any more.</summary>
@@ -183,7 +191,13 @@ internal sealed class HttpLogins(NodeAuthenticator desk, CookieAuthentication? p
         return null;
     }
 
-    private async ValueTask<Caller?> IdentifyUserAsync(HttpContext context, Login login, string password, Verifier? current, string place)
+    private async ValueTask<Caller?> IdentifyUserAsync(
+        HttpContext context,
+        Login login,
+        string password,
+        Verifier? current,
+        string place
+    )
     {
         string name = CacheKeyOf(login, password);
         if (IsIn(_remembered, name, current))
@@ -251,7 +265,10 @@ internal sealed class HttpLogins(NodeAuthenticator desk, CookieAuthentication? p
         }
 
         byte[] bytes = new byte[said.Parameter?.Length ?? 0];
-        if (!said.Scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase) || !Convert.TryFromBase64String(said.Parameter ?? "", bytes, out int count))
+        if (
+            !said.Scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase)
+            || !Convert.TryFromBase64String(said.Parameter ?? "", bytes, out int count)
+        )
         {
             return null;
         }
@@ -268,16 +285,21 @@ internal sealed class HttpLogins(NodeAuthenticator desk, CookieAuthentication? p
 
     private static (Login Login, string Secret)? OfToken(string? token) =>
         Credential.TryReadToken(token, out string id, out string secret)
-            ? (new Login(LoginKind.Token, id, 0), secret) : null;
+            ? (new Login(LoginKind.Token, id, 0), secret)
+            : null;
 
     // Limit the name's length, because even unknown names are retained for a while. No account has a longer name.
     private static (Login Login, string Secret)? OfUser(string name, string password) =>
-        name.Length > 0 && Encoding.UTF8.GetByteCount(name) <= Login.NameBytesMax
+        name.Length > 0
+        && Encoding.UTF8.GetByteCount(name) <= Login.NameBytesMax
         && password.Length is > 0 and <= UnauthenticatedLimits.BytesMax
-            ? (new Login(LoginKind.User, name, 0), password) : null;
+            ? (new Login(LoginKind.User, name, 0), password)
+            : null;
 
     private string CacheKeyOf(Login login, string secret) =>
-        Convert.ToBase64String(HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes($"{(int)login.Kind}{login.Name}\n{secret}")));
+        Convert.ToBase64String(
+            HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes($"{(int)login.Kind}{login.Name}\n{secret}"))
+        );
 
     private bool IsIn(Dictionary<string, Verifier> kept, string name, Verifier? current)
     {
@@ -301,7 +323,12 @@ internal sealed class HttpLogins(NodeAuthenticator desk, CookieAuthentication? p
     }
 
     private async Task<Caller?> CheckAsync(
-        Login login, string password, string name, string place, CancellationToken cancellation)
+        Login login,
+        string password,
+        string name,
+        string place,
+        CancellationToken cancellation
+    )
     {
         await _hashing.EnterAsync(place, cancellation);
         TimeSpan rest = default;
@@ -314,8 +341,12 @@ internal sealed class HttpLogins(NodeAuthenticator desk, CookieAuthentication? p
             // Check the caches again: an application that opens many connections at once sends the same credentials on
             // each.
             long began = Stopwatch.GetTimestamp();
-            bool isRight = IsIn(_remembered, name, verifier) || (!IsIn(_refused, name, verifier)
-                && await Task.Run(() => verifier.Matches(password), CancellationToken.None));
+            bool isRight =
+                IsIn(_remembered, name, verifier)
+                || (
+                    !IsIn(_refused, name, verifier)
+                    && await Task.Run(() => verifier.Matches(password), CancellationToken.None)
+                );
             rest = isRight ? default : Stopwatch.GetElapsedTime(began) * DelayFactor;
             desk.Throttle.RecordAttempt(place, login.Name, isRight);
             Keep(isRight ? _remembered : _refused, name, verifier);

@@ -17,6 +17,12 @@ internal static class LogText
         return $"'{string.Concat(start.Select(static each => IsPlain(each) ? each.ToString() : $"\\u{(int)each:x4}"))}'";
     }
 
-    private static bool IsPlain(char each) => char.GetUnicodeCategory(each) is not (
-        UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator);
+    private static bool IsPlain(char each) =>
+        char.GetUnicodeCategory(each)
+            is not (
+                UnicodeCategory.Control
+                or UnicodeCategory.Format
+                or UnicodeCategory.LineSeparator
+                or UnicodeCategory.ParagraphSeparator
+            );
 }

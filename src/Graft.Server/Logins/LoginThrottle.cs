@@ -53,7 +53,9 @@ internal sealed class LoginThrottle(TimeProvider time)
         }
 
         IPAddress plain = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-        return plain.AddressFamily == AddressFamily.InterNetworkV6 ? Convert.ToHexString(plain.GetAddressBytes().AsSpan(0, 8)) : plain.ToString();
+        return plain.AddressFamily == AddressFamily.InterNetworkV6
+            ? Convert.ToHexString(plain.GetAddressBytes().AsSpan(0, 8))
+            : plain.ToString();
     }
 
     /// <summary>Whether this name has authenticated from this address before.</summary>
@@ -71,7 +73,12 @@ internal sealed class LoginThrottle(TimeProvider time)
     /// <param name="waitMax">The maximum delay.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
     /// <returns>False if too many attempts with the same name and address are already waiting.</returns>
-    internal async ValueTask<bool> WaitAsync(string place, string name, TimeSpan waitMax, CancellationToken cancellation)
+    internal async ValueTask<bool> WaitAsync(
+        string place,
+        string name,
+        TimeSpan waitMax,
+        CancellationToken cancellation
+    )
     {
         if (Enter(place, name, waitMax) is not var (wait, count))
         {
@@ -164,7 +171,8 @@ internal sealed class LoginThrottle(TimeProvider time)
         }
     }
 
-    private static DateTimeOffset Later(DateTimeOffset one, DateTimeOffset? other) => other is { } set && set > one ? set : one;
+    private static DateTimeOffset Later(DateTimeOffset one, DateTimeOffset? other) =>
+        other is { } set && set > one ? set : one;
 
     private Count? Find((string, string?) key, DateTimeOffset now)
     {
@@ -198,14 +206,21 @@ internal sealed class LoginThrottle(TimeProvider time)
 
         if (count.Failures == Math.Min(free, key.Name is null ? FreePerAddress : FreePerName))
         {
-            Slowed?.Invoke($"{count.Failures} logins {whose}from {key.Place} have failed{(free == int.MaxValue ? "." : "; the next ones have to wait.")}");
+            Slowed?.Invoke(
+                $"{count.Failures} logins {whose}from {key.Place} have failed{(free == int.MaxValue ? "." : "; the next ones have to wait.")}"
+            );
         }
     }
 
     // Evict per-address counts last, so that flooding the table with names doesn't reset the count for the address.
     private void Evict(DateTimeOffset now)
     {
-        foreach ((string Place, string? Name) key in _counts.Where(pair => now - pair.Value.Last > Retention || pair.Key.Name is not null).Select(static pair => pair.Key).ToArray())
+        foreach (
+            (string Place, string? Name) key in _counts
+                .Where(pair => now - pair.Value.Last > Retention || pair.Key.Name is not null)
+                .Select(static pair => pair.Key)
+                .ToArray()
+        )
         {
             _counts.Remove(key);
         }

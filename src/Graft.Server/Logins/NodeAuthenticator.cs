@@ -10,7 +10,12 @@ namespace Graft.Server;
 /// <param name="accounts">Returns this node's current view of the accounts.</param>
 /// <param name="time">The clock, for token expiry and throttling.</param>
 /// <param name="slowed">Receives warnings about password guessing.</param>
-internal sealed class NodeAuthenticator(SecretFile? secrets, Func<AccountList> accounts, TimeProvider time, Action<string>? slowed = null) : INodeGuard
+internal sealed class NodeAuthenticator(
+    SecretFile? secrets,
+    Func<AccountList> accounts,
+    TimeProvider time,
+    Action<string>? slowed = null
+) : INodeGuard
 {
     // Clients allow five seconds for the handshake, and must also hash the password in that time.
     private static readonly TimeSpan HelloWaitMax = TimeSpan.FromSeconds(2);
@@ -52,14 +57,16 @@ internal sealed class NodeAuthenticator(SecretFile? secrets, Func<AccountList> a
     /// rejected in the log if the cluster has accounts by then. But "no accounts" means nothing on a node that has
     /// never caught up.
     /// </remarks>
-    internal Caller? Unauthenticated => secrets is not null ? (secrets.AllowsAnonymous ? Caller.Anybody : null)
-        : State() switch
-        {
-            AccountState.Opening => null,
-            _ when !accounts().Accounts.IsEmpty => null,
-            AccountState.Rebuilding or AccountState.Witness => Caller.Observer,
-            _ => Caller.Anonymous,
-        };
+    internal Caller? Unauthenticated =>
+        secrets is not null
+            ? (secrets.AllowsAnonymous ? Caller.Anybody : null)
+            : State() switch
+            {
+                AccountState.Opening => null,
+                _ when !accounts().Accounts.IsEmpty => null,
+                AccountState.Rebuilding or AccountState.Witness => Caller.Observer,
+                _ => Caller.Anonymous,
+            };
 
     /// <summary>Whether clients have full access without a login.</summary>
     internal bool IsOpen => Unauthenticated is { Rights.IsAdministrator: true };
@@ -96,7 +103,11 @@ internal sealed class NodeAuthenticator(SecretFile? secrets, Func<AccountList> a
             throw AccountErrors.Unavailable(AccountState.Opening);
         }
 
-        return login.Kind != LoginKind.User || await Throttle.WaitAsync(AddressKeyOf(remote), login.Name, HelloWaitMax, cancellation) ? Find(login, remote) : null;
+        return
+            login.Kind != LoginKind.User
+            || await Throttle.WaitAsync(AddressKeyOf(remote), login.Name, HelloWaitMax, cancellation)
+            ? Find(login, remote)
+            : null;
     }
 
     public void Tell(Login login, string remote, bool isProved)
@@ -108,7 +119,10 @@ internal sealed class NodeAuthenticator(SecretFile? secrets, Func<AccountList> a
         }
         else if (!isProved)
         {
-            Throttle.RecordFailure(AddressKeyOf(remote), $"the {(login.Kind == LoginKind.Token ? "token" : "cluster's secret")} {LogText.Quote(login.Name)}, which isn't known here,");
+            Throttle.RecordFailure(
+                AddressKeyOf(remote),
+                $"the {(login.Kind == LoginKind.Token ? "token" : "cluster's secret")} {LogText.Quote(login.Name)}, which isn't known here,"
+            );
         }
     }
 
@@ -135,14 +149,17 @@ internal sealed class NodeAuthenticator(SecretFile? secrets, Func<AccountList> a
             return null;
         }
 
-        return CallerOf(hello) is { } caller && (!isNode || caller.Login?.Kind == LoginKind.Secret) ? null
+        return CallerOf(hello) is { } caller && (!isNode || caller.Login?.Kind == LoginKind.Secret)
+            ? null
             : new HelloRefusal(
                 RefusalCode.Unauthorized,
                 0,
                 0,
                 !isNode ? "This cluster asks for a login: a user with a password, a token, or its secret."
-                : secrets is null ? "This node was started without the cluster's secret, so it can't tell who is a member."
-                : "Only who proves the cluster's secret is taken for a node.");
+                    : secrets is null
+                        ? "This node was started without the cluster's secret, so it can't tell who is a member."
+                    : "Only who proves the cluster's secret is taken for a node."
+            );
     }
 
     public void Admit(Hello caller, ushort method)
@@ -186,14 +203,18 @@ internal sealed class NodeAuthenticator(SecretFile? secrets, Func<AccountList> a
             throw WithoutSecret();
         }
 
-        return form != WriteForm.Command ? command
+        return form != WriteForm.Command
+            ? command
             : WithSender(who.UserOfWrites is { } user ? SqlWire.CommandAs(user, command.Span) : command, who.Sender);
     }
 
     public ReadOnlyMemory<byte> AdmitQuery(Hello caller, ReadOnlyMemory<byte> query)
     {
         Caller who = RequireCaller(caller);
-        Demand(who, SqlWire.IsQueryForAdministrators(query.Span) ? RequiredPermission.Administrator : RequiredPermission.Reading);
+        Demand(
+            who,
+            SqlWire.IsQueryForAdministrators(query.Span) ? RequiredPermission.Administrator : RequiredPermission.Reading
+        );
         ReadOnlyMemory<byte> limited = UserOf(who, query.Span) is { } user ? SqlWire.QueryAs(user, query.Span) : query;
         return SharesReaders ? SqlWire.QueryFrom(who.Name, AddressKeyOf(caller.RemoteName), limited.Span) : limited;
     }
@@ -206,13 +227,20 @@ internal sealed class NodeAuthenticator(SecretFile? secrets, Func<AccountList> a
 
     // The write has been applied, so this must not report a retryable error if the state has changed since.
     public ReadOnlyMemory<byte> Release(Hello caller, ReadOnlyMemory<byte> answer) =>
-        LastKnown(caller).UserOfWrites is not { } user ? answer
-        : SqlWire.AnswerFor(user, answer) ?? throw new RejectedException(
-            RejectReason.Unauthorized, "That number of the session was somebody else's; what was answered to it isn't told.");
+        LastKnown(caller).UserOfWrites is not { } user
+            ? answer
+            : SqlWire.AnswerFor(user, answer)
+                ?? throw new RejectedException(
+                    RejectReason.Unauthorized,
+                    "That number of the session was somebody else's; what was answered to it isn't told."
+                );
 
     /// <summary>The error for an attempt to change accounts through a node that has no cluster secret.</summary>
-    internal static RejectedException WithoutSecret() => new(
-        RejectReason.Unauthorized, "This node was started without the cluster's secret. Accounts would shut everybody out who isn't one, the other nodes too: start all with it first.");
+    internal static RejectedException WithoutSecret() =>
+        new(
+            RejectReason.Unauthorized,
+            "This node was started without the cluster's secret. Accounts would shut everybody out who isn't one, the other nodes too: start all with it first."
+        );
 
     /// <summary>Throws unless this node can check a login of the given kind.</summary>
     /// <remarks>A client gives up when it is told that its login is wrong, but retries after this error.</remarks>
@@ -254,13 +282,17 @@ internal sealed class NodeAuthenticator(SecretFile? secrets, Func<AccountList> a
 
     private bool UsesAccounts(LoginKind? kind) => secrets is null || kind != LoginKind.Secret;
 
-    private Verifier? Lookup(LoginKind kind, string name) => kind switch
-    {
-        LoginKind.Secret => secrets?.Find(name),
-        LoginKind.User => accounts().Accounts.GetValueOrDefault(name)?.Password,
-        LoginKind.Token => accounts().Tokens.GetValueOrDefault(name) is { } token && !(token.Expires <= time.GetUtcNow()) ? token.Secret : null,
-        _ => null,
-    };
+    private Verifier? Lookup(LoginKind kind, string name) =>
+        kind switch
+        {
+            LoginKind.Secret => secrets?.Find(name),
+            LoginKind.User => accounts().Accounts.GetValueOrDefault(name)?.Password,
+            LoginKind.Token => accounts().Tokens.GetValueOrDefault(name) is { } token
+            && !(token.Expires <= time.GetUtcNow())
+                ? token.Secret
+                : null,
+            _ => null,
+        };
 
     private Caller? LookupCaller(Login login, Verifier provedBy)
     {
@@ -270,14 +302,17 @@ internal sealed class NodeAuthenticator(SecretFile? secrets, Func<AccountList> a
         }
 
         AccountList list = accounts();
-        string name = login.Kind == LoginKind.Token ? list.Tokens.GetValueOrDefault(login.Name)?.User ?? "" : login.Name;
+        string name =
+            login.Kind == LoginKind.Token ? list.Tokens.GetValueOrDefault(login.Name)?.User ?? "" : login.Name;
         return login.Kind == LoginKind.Secret ? new Caller("the operator", All, login, provedBy)
             : list.Accounts.GetValueOrDefault(name) is { } account ? new Caller(name, account.Rights, login, provedBy)
             : null;
     }
 
     private static string AddressKeyOf(string remote) =>
-        LoginThrottle.AddressKeyOf(System.Net.IPEndPoint.TryParse(remote, out System.Net.IPEndPoint? place) ? place.Address : null);
+        LoginThrottle.AddressKeyOf(
+            System.Net.IPEndPoint.TryParse(remote, out System.Net.IPEndPoint? place) ? place.Address : null
+        );
 
     private static void Demand(Caller caller, RequiredPermission needs)
     {
@@ -290,12 +325,15 @@ internal sealed class NodeAuthenticator(SecretFile? secrets, Func<AccountList> a
     private Caller? CallerOf(Hello hello) =>
         hello is { Login: { } login, ProvedBy: { } provedBy } ? LookupCaller(login, provedBy) : null;
 
-    private Caller RequireCaller(Hello hello) => UsesAccounts(hello.Login?.Kind) && Unavailable is { } state
-        ? throw AccountErrors.ForCall(state)
-        : LastKnown(hello);
+    private Caller RequireCaller(Hello hello) =>
+        UsesAccounts(hello.Login?.Kind) && Unavailable is { } state
+            ? throw AccountErrors.ForCall(state)
+            : LastKnown(hello);
 
     // An authenticated connection may just have lost its credentials and be about to be closed.
-    private Caller LastKnown(Hello hello) => CallerOf(hello) ?? Unauthenticated
+    private Caller LastKnown(Hello hello) =>
+        CallerOf(hello)
+        ?? Unauthenticated
         ?? throw new RejectedException(RejectReason.Unauthorized, "The login isn't known any more.");
 
     /// <summary>

@@ -28,9 +28,11 @@ internal sealed class RevokedSessions
         foreach (string line in _path is not null && File.Exists(_path) ? File.ReadAllLines(_path) : [])
         {
             string[] parts = line.Split(' ');
-            if (parts.Length == 2
+            if (
+                parts.Length == 2
                 && ulong.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
-                && long.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out long expires))
+                && long.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out long expires)
+            )
             {
                 _ended[number] = DateTimeOffset.FromUnixTimeSeconds(Math.Min(expires, uint.MaxValue));
             }
@@ -90,8 +92,12 @@ internal sealed class RevokedSessions
 
         try
         {
-            File.WriteAllLines(_path, _ended.Select(static one =>
-                string.Create(CultureInfo.InvariantCulture, $"{one.Key} {one.Value.ToUnixTimeSeconds()}")));
+            File.WriteAllLines(
+                _path,
+                _ended.Select(static one =>
+                    string.Create(CultureInfo.InvariantCulture, $"{one.Key} {one.Value.ToUnixTimeSeconds()}")
+                )
+            );
         }
         catch (Exception full) when (full is IOException or UnauthorizedAccessException)
         {

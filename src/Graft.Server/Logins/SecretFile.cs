@@ -39,10 +39,13 @@ internal sealed class SecretFile
             _content = Parse(_bytes);
             if (!OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead))
             {
-                tell?.Invoke($"{path} can be read by everybody on this machine, and whoever has the secret in it may do everything: chmod 600 {path}");
+                tell?.Invoke(
+                    $"{path} can be read by everybody on this machine, and whoever has the secret in it may do everything: chmod 600 {path}"
+                );
             }
         }
-        catch (Exception wrong) when (wrong is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
+        catch (Exception wrong)
+            when (wrong is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
         {
             throw new ArgumentException($"The secret in {path} can't be used: {wrong.Message}", paramName: null, wrong);
         }
@@ -62,7 +65,10 @@ internal sealed class SecretFile
 
     private static Content Parse(byte[] bytes)
     {
-        string[] lines = SecretBytes.Read(bytes).TrimStart('\uFEFF').Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        string[] lines = SecretBytes
+            .Read(bytes)
+            .TrimStart('\uFEFF')
+            .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         string[] secrets = [.. lines.Where(static line => line != Anybody && !line.StartsWith('#'))];
         if (secrets.Length == 0)
         {
@@ -74,16 +80,19 @@ internal sealed class SecretFile
         {
             throw new FormatException(
                 $"a secret has at least {Credential.SecretLengthMin} characters, drawn at random; "
-                + $"this one has {small.Length}.");
+                    + $"this one has {small.Length}."
+            );
         }
 
         Credential[] all = [.. secrets.Select(secret => Credential.OfSecret(secret, expectsProof: !isOpen))];
         return new Content(
             all[0],
             isOpen,
-            secrets.Distinct(StringComparer.Ordinal)
+            secrets
+                .Distinct(StringComparer.Ordinal)
                 .ToDictionary(Credential.SecretId, Verifier.OfSecret, StringComparer.Ordinal),
-            [.. secrets.Select(SessionTicket.KeyOf)]);
+            [.. secrets.Select(SessionTicket.KeyOf)]
+        );
     }
 
     private Content Read()
@@ -103,10 +112,13 @@ internal sealed class SecretFile
                 {
                     _content = Parse(bytes);
                     (_bytes, _lastError) = (bytes, "");
-                    _log?.Invoke($"The secrets in {_path} were read anew: {_content.Accepted.Count}{(_content.LetsAnybodyIn ? ", and anybody is let in" : "")}.");
+                    _log?.Invoke(
+                        $"The secrets in {_path} were read anew: {_content.Accepted.Count}{(_content.LetsAnybodyIn ? ", and anybody is let in" : "")}."
+                    );
                 }
             }
-            catch (Exception wrong) when (wrong is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
+            catch (Exception wrong)
+                when (wrong is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
             {
                 if (_lastError != wrong.Message)
                 {
@@ -120,5 +132,9 @@ internal sealed class SecretFile
     }
 
     private sealed record Content(
-        Credential Own, bool LetsAnybodyIn, Dictionary<string, Verifier> Accepted, byte[][] PageKeys);
+        Credential Own,
+        bool LetsAnybodyIn,
+        Dictionary<string, Verifier> Accepted,
+        byte[][] PageKeys
+    );
 }

@@ -25,12 +25,14 @@ internal sealed record SessionTicket(bool IsLink, LoginKind Kind, string Name, D
     private const int HeadBytes = 18;
     private const int SignatureBytes = 32;
 
-    internal static SessionTicket New(bool isLink, Login login, DateTimeOffset expires) => new(
-        isLink,
-        login.Kind,
-        login.Name,
-        expires,
-        BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+    internal static SessionTicket New(bool isLink, Login login, DateTimeOffset expires) =>
+        new(
+            isLink,
+            login.Kind,
+            login.Name,
+            expires,
+            BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)))
+        );
 
     /// <summary>Creates a login link ticket.</summary>
     /// <param name="login">The login that the link authenticates.</param>
@@ -79,7 +81,8 @@ internal sealed record SessionTicket(bool IsLink, LoginKind Kind, string Name, D
             (LoginKind)bytes[1],
             Encoding.UTF8.GetString(bytes, HeadBytes, count - HeadBytes - SignatureBytes),
             DateTimeOffset.FromUnixTimeSeconds(seconds),
-            BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(10)));
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(10))
+        );
     }
 
     /// <summary>Signs and encodes the ticket.</summary>

@@ -97,5 +97,6 @@ internal sealed class GcTrigger(TimeProvider time, Action<bool> collect, Func<lo
             GC.MaxGeneration,
             returnsAll ? GCCollectionMode.Aggressive : GCCollectionMode.Forced,
             blocking: returnsAll,
-            compacting: returnsAll);
+            compacting: returnsAll
+        );
 }

@@ -40,7 +40,10 @@ internal sealed class MemoryBudget(long max, long ofOneLeast = 0)
             Admit_NeedsLock();
         }
 
-        using CancellationTokenRegistration registration = cancellation.UnsafeRegister(static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token), turn);
+        using CancellationTokenRegistration registration = cancellation.UnsafeRegister(
+            static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token),
+            turn
+        );
         try
         {
             await turn.Task;
@@ -74,7 +77,8 @@ internal sealed class MemoryBudget(long max, long ofOneLeast = 0)
 
     // Whether a waiter has priority: one blocked on the shared budget, or one of the same owner. An owner at its own
     // limit doesn't block others.
-    private bool IsAwaited_NeedsLock(string owner) => _waiting.Any(one => !one.Turn.Task.IsCompleted && (one.Owner == owner || one.Bytes > _free));
+    private bool IsAwaited_NeedsLock(string owner) =>
+        _waiting.Any(one => !one.Turn.Task.IsCompleted && (one.Owner == owner || one.Bytes > _free));
 
     private bool TryReserve_NeedsLock(string owner, long bytes)
     {
@@ -105,7 +109,11 @@ internal sealed class MemoryBudget(long max, long ofOneLeast = 0)
 
     private void Admit_NeedsLock()
     {
-        for (LinkedListNode<(string Owner, long Bytes, TaskCompletionSource Turn)>? next = _waiting.First; next is not null;)
+        for (
+            LinkedListNode<(string Owner, long Bytes, TaskCompletionSource Turn)>? next = _waiting.First;
+            next is not null;
+
+        )
         {
             LinkedListNode<(string Owner, long Bytes, TaskCompletionSource Turn)> one = next;
             next = one.Next;

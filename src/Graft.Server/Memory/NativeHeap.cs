@@ -27,5 +27,8 @@ internal static class NativeHeap
 
     private static T? Find<T>(string name)
         where T : Delegate =>
-        OperatingSystem.IsLinux() && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), name, out nint function) ? Marshal.GetDelegateForFunctionPointer<T>(function) : null;
+        OperatingSystem.IsLinux()
+        && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), name, out nint function)
+            ? Marshal.GetDelegateForFunctionPointer<T>(function)
+            : null;
 }

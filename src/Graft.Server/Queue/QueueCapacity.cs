@@ -39,7 +39,10 @@ internal sealed class QueueCapacity(int requestsMax, long bytesMax)
 
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         over.CancelAfter(patience);
-        await using CancellationTokenRegistration registration = over.Token.UnsafeRegister(static wait => ((Wait)wait!).TrySetResult(false), wait);
+        await using CancellationTokenRegistration registration = over.Token.UnsafeRegister(
+            static wait => ((Wait)wait!).TrySetResult(false),
+            wait
+        );
         return await wait.Task;
     }
 
@@ -69,7 +72,13 @@ internal sealed class QueueCapacity(int requestsMax, long bytesMax)
 
     private void Admit_NeedsLock()
     {
-        while (_waiting.TryPeek(out Wait? next) && (next.Task.IsCompleted || (_requests < requestsMax && (_requests == 0 || _bytes + next.Bytes <= bytesMax))))
+        while (
+            _waiting.TryPeek(out Wait? next)
+            && (
+                next.Task.IsCompleted
+                || (_requests < requestsMax && (_requests == 0 || _bytes + next.Bytes <= bytesMax))
+            )
+        )
         {
             _waiting.Dequeue();
 
@@ -82,7 +91,8 @@ internal sealed class QueueCapacity(int requestsMax, long bytesMax)
         }
     }
 
-    private sealed class Wait(long bytes) : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously)
+    private sealed class Wait(long bytes)
+        : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         internal long Bytes { get; } = bytes;
     }

@@ -36,12 +36,20 @@ internal sealed class QueuedWriter(GraftGroup group, ISqlDatabase database)
                     _sequence = 1;
                 }
 
-                var options = new WriteOptions { Session = _session, Sequence = _sequence, AnsweredBelow = _sequence };
+                var options = new WriteOptions
+                {
+                    Session = _session,
+                    Sequence = _sequence,
+                    AnsweredBelow = _sequence,
+                };
                 SqlWritten written = await database.ExecuteAsync(request, options, cancellation);
                 _sequence++;
                 return written;
             }
-            catch (Exception expired) when (!mayBeDone && expired is SessionExpiredException or RejectedException { Reason: RejectReason.SessionExpired })
+            catch (Exception expired)
+                when (!mayBeDone
+                    && expired is SessionExpiredException or RejectedException { Reason: RejectReason.SessionExpired }
+                )
             {
                 _session = 0;
                 continue;

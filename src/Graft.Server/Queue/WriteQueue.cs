@@ -69,7 +69,13 @@ internal sealed partial class WriteQueue : IAsyncDisposable
     /// <param name="patience">How long to wait for capacity.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
     /// <returns>Null if the wait timed out or the queue has shut down.</returns>
-    internal async Task<QueuedWrite?> AddAsync(SqlRequest request, long bytes, bool isAwaited, TimeSpan patience, CancellationToken cancellation)
+    internal async Task<QueuedWrite?> AddAsync(
+        SqlRequest request,
+        long bytes,
+        bool isAwaited,
+        TimeSpan patience,
+        CancellationToken cancellation
+    )
     {
         if (!await _capacity.EnterAsync(bytes, patience, cancellation))
         {
@@ -106,7 +112,7 @@ internal sealed partial class WriteQueue : IAsyncDisposable
         while (await _waiting.Reader.WaitToReadAsync(CancellationToken.None))
         {
             await GatherAsync(batch);
-            for (int first = 0; first < batch.Count;)
+            for (int first = 0; first < batch.Count; )
             {
                 int count = CountMerged(batch, first);
                 await WriteAsync(batch.GetRange(first, count));
@@ -130,8 +136,11 @@ internal sealed partial class WriteQueue : IAsyncDisposable
                     _capacity.Leave(write.Bytes);
                     batch.Add(write);
                 }
-            }
-            while (batch.Count < BatchMax && !batch.Exists(static write => write.IsAwaited) && await _waiting.Reader.WaitToReadAsync(over.Token));
+            } while (
+                batch.Count < BatchMax
+                && !batch.Exists(static write => write.IsAwaited)
+                && await _waiting.Reader.WaitToReadAsync(over.Token)
+            );
         }
         catch (OperationCanceledException)
         {
@@ -143,9 +152,13 @@ internal sealed partial class WriteQueue : IAsyncDisposable
     {
         int count = 1;
         long characters = SizeOf(batch[first].Request);
-        while (CanMerge(batch[first].Request) && first + count < batch.Count && CanMerge(batch[first + count].Request)
+        while (
+            CanMerge(batch[first].Request)
+            && first + count < batch.Count
+            && CanMerge(batch[first + count].Request)
             && batch[first + count].Request.Sender == batch[first].Request.Sender
-            && (characters += SizeOf(batch[first + count].Request)) <= BatchCharacters)
+            && (characters += SizeOf(batch[first + count].Request)) <= BatchCharacters
+        )
         {
             count++;
         }
@@ -160,7 +173,11 @@ internal sealed partial class WriteQueue : IAsyncDisposable
 
     // No match timeout: a process suspended mid-match would exceed it, and the exception would kill the queue. The
     // pattern doesn't backtrack.
-    [GeneratedRegex(@"\b(?:BEGIN|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|PRAGMA|VACUUM|last_insert_rowid|changes|total_changes)\b", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant, matchTimeoutMilliseconds: Timeout.Infinite)]
+    [GeneratedRegex(
+        @"\b(?:BEGIN|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|PRAGMA|VACUUM|last_insert_rowid|changes|total_changes)\b",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant,
+        matchTimeoutMilliseconds: Timeout.Infinite
+    )]
     private static partial Regex ActsOnOthers();
 
     private static long SizeOf(SqlRequest request)
@@ -171,7 +188,9 @@ internal sealed partial class WriteQueue : IAsyncDisposable
             size += statement.Sql.Length;
             foreach (SqlParameter parameter in statement.Parameters)
             {
-                size += parameter.Value.Kind is SqlValueKind.Text or SqlValueKind.Blob ? parameter.Value.Bytes.Length : sizeof(long);
+                size += parameter.Value.Kind is SqlValueKind.Text or SqlValueKind.Blob
+                    ? parameter.Value.Bytes.Length
+                    : sizeof(long);
             }
         }
 
@@ -183,13 +202,14 @@ internal sealed partial class WriteQueue : IAsyncDisposable
         QueuedWrite[] full = [.. writes.Where(static write => write.Request.Statements.Count > 0)];
         if (full.Length > 0)
         {
-            SqlRequest merged = full.Length == 1
-                ? full[0].Request
-                : new SqlRequest([.. full.SelectMany(static write => write.Request.Statements)])
-                {
-                    AnswerBytesMax = int.MaxValue,
-                    Sender = full[0].Request.Sender,
-                };
+            SqlRequest merged =
+                full.Length == 1
+                    ? full[0].Request
+                    : new SqlRequest([.. full.SelectMany(static write => write.Request.Statements)])
+                    {
+                        AnswerBytesMax = int.MaxValue,
+                        Sender = full[0].Request.Sender,
+                    };
             (SqlAnswer answer, bool isOfLog) = await ResultOfAsync(merged);
             if (isOfLog && answer.Refusal is not null && full.Length > 1)
             {
@@ -236,7 +256,8 @@ internal sealed partial class WriteQueue : IAsyncDisposable
         }
 #pragma warning restore CA1031
 
-        static (SqlAnswer Answer, bool IsOfLog) Refused(string why) => (new SqlAnswer([], 0, new SqlFailure(-1, 1, why)), false);
+        static (SqlAnswer Answer, bool IsOfLog) Refused(string why) =>
+            (new SqlAnswer([], 0, new SqlFailure(-1, 1, why)), false);
     }
 
     private void Distribute(QueuedWrite[] writes, SqlAnswer answer)
@@ -263,9 +284,13 @@ internal sealed partial class WriteQueue : IAsyncDisposable
     {
         lock (_gate)
         {
-            foreach (SqlFailure failure in answer.Refusal is { } refusal ? [refusal] : answer.Results.OfType<SqlFailure>())
+            foreach (
+                SqlFailure failure in answer.Refusal is { } refusal ? [refusal] : answer.Results.OfType<SqlFailure>()
+            )
             {
-                _failures.Enqueue(new QueueFailure(write.Sequence, answer.Refusal is null ? failure.Item : -1, failure.Message));
+                _failures.Enqueue(
+                    new QueueFailure(write.Sequence, answer.Refusal is null ? failure.Item : -1, failure.Message)
+                );
                 if (_failures.Count > FailuresMax)
                 {
                     _failures.Dequeue();

@@ -47,8 +47,17 @@ internal static class GoDuration
         while (!rest.IsEmpty)
         {
             int length = rest.IndexOfAnyExcept(Digits);
-            if (length < 1 || length > 20 || !decimal.TryParse(rest[..length], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal number)
-                || number > NumberMax)
+            if (
+                length < 1
+                || length > 20
+                || !decimal.TryParse(
+                    rest[..length],
+                    NumberStyles.AllowDecimalPoint,
+                    CultureInfo.InvariantCulture,
+                    out decimal number
+                )
+                || number > NumberMax
+            )
             {
                 return false;
             }

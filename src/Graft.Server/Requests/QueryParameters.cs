@@ -12,15 +12,21 @@ internal sealed class QueryParameters
     private static readonly string[] Durations = ["timeout", "freshness", "db_timeout", "linearizable_timeout"];
     private static readonly string[] Integers = ["retries", "trailing_logs"];
     private static readonly string[] Counts =
-        ["min_index", "step_budget", "max_rows", "max_bytes", "from", "count", "before"];
+    [
+        "min_index",
+        "step_budget",
+        "max_rows",
+        "max_bytes",
+        "from",
+        "count",
+        "before",
+    ];
 
     private static readonly TimeSpan DurationMax = TimeSpan.FromDays(30);
 
     private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
 
-    private QueryParameters()
-    {
-    }
+    private QueryParameters() { }
 
     /// <summary>Parses a query string, with or without the leading question mark.</summary>
     /// <exception cref="RequestRefusedException">A parameter has an invalid value.</exception>
@@ -54,11 +60,12 @@ internal sealed class QueryParameters
     /// </summary>
     internal TimeSpan Duration(string name, TimeSpan otherwise = default) =>
         !_values.TryGetValue(name, out string? text) || !GoDuration.TryParse(text, out TimeSpan duration) ? otherwise
-            : duration < DurationMax ? duration
-            : DurationMax;
+        : duration < DurationMax ? duration
+        : DurationMax;
 
     /// <summary>Returns a non-negative count, or null if it is absent.</summary>
-    internal long? Count(string name) => _values.TryGetValue(name, out string? text) ? long.Parse(text, CultureInfo.InvariantCulture) : null;
+    internal long? Count(string name) =>
+        _values.TryGetValue(name, out string? text) ? long.Parse(text, CultureInfo.InvariantCulture) : null;
 
     private void Check()
     {
@@ -77,7 +84,10 @@ internal sealed class QueryParameters
 
         foreach (string name in Integers)
         {
-            if (_values.TryGetValue(name, out string? text) && !long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _))
+            if (
+                _values.TryGetValue(name, out string? text)
+                && !long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _)
+            )
             {
                 throw new RequestRefusedException($"{name} is not a valid integer");
             }
@@ -85,7 +95,10 @@ internal sealed class QueryParameters
 
         foreach (string name in Counts)
         {
-            if (_values.TryGetValue(name, out string? text) && !long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _))
+            if (
+                _values.TryGetValue(name, out string? text)
+                && !long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _)
+            )
             {
                 throw new RequestRefusedException($"{name} is not a valid integer");
             }
@@ -125,7 +138,15 @@ internal sealed class QueryParameters
                 continue;
             }
 
-            if (i + 2 >= source.Length || !byte.TryParse(source.AsSpan(i + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out byte value))
+            if (
+                i + 2 >= source.Length
+                || !byte.TryParse(
+                    source.AsSpan(i + 1, 2),
+                    NumberStyles.AllowHexSpecifier,
+                    CultureInfo.InvariantCulture,
+                    out byte value
+                )
+            )
             {
                 string escape = Encoding.UTF8.GetString(source.AsSpan(i, Math.Min(3, source.Length - i)));
                 throw new RequestRefusedException($"invalid URL escape \"{escape}\"");

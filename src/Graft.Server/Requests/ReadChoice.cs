@@ -9,7 +9,8 @@ namespace Graft.Server;
 internal readonly record struct ReadChoice(ReadConsistency Consistency, LogIndex? After, string Name)
 {
     /// <summary>Whether this node's local state can serve the read, so that no redirect is needed.</summary>
-    internal bool IsLocal => Consistency.Kind is ReadConsistencyKind.Local or ReadConsistencyKind.Bounded or ReadConsistencyKind.AtLeast;
+    internal bool IsLocal =>
+        Consistency.Kind is ReadConsistencyKind.Local or ReadConsistencyKind.Bounded or ReadConsistencyKind.AtLeast;
 
     /// <summary>Determines the consistency for a request.</summary>
     /// <param name="parameters">The request's parameters.</param>
@@ -35,7 +36,11 @@ internal readonly record struct ReadChoice(ReadConsistency Consistency, LogIndex
 
             // For both levels, a linearizable read sees every write acknowledged earlier by any node, so no log entry
             // is needed.
-            _ when level is "linearizable" or "strong" => new ReadChoice(ReadConsistency.Linearizable, after, "linearizable"),
+            _ when level is "linearizable" or "strong" => new ReadChoice(
+                ReadConsistency.Linearizable,
+                after,
+                "linearizable"
+            ),
 
             // rqlite's "weak" trusts any node that believes it is the leader. A lease read is just as cheap, and is
             // correct as long as clocks run at about the same rate.

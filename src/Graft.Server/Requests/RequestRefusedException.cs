@@ -6,9 +6,7 @@ namespace Graft.Server;
 internal sealed class RequestRefusedException(int status, string message) : Exception(message)
 {
     internal RequestRefusedException(string message)
-        : this(400, message)
-    {
-    }
+        : this(400, message) { }
 
     internal int Status => status;
 }

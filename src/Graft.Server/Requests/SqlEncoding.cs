@@ -62,22 +62,40 @@ internal static class SqlEncoding
     /// unknown.
     /// </returns>
     /// <exception cref="RequestRefusedException">The text isn't valid in its declared encoding.</exception>
-    internal static async Task<FileStream?> ConvertAsync(Stream text, string? contentType, Func<string> newFile, CancellationToken cancellation)
+    internal static async Task<FileStream?> ConvertAsync(
+        Stream text,
+        string? contentType,
+        Func<string> newFile,
+        CancellationToken cancellation
+    )
     {
         byte[] head = new byte[HeadBytes];
         text.Position = 0;
         int count = await text.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, cancellation);
-        Encoding? encoding = OfText(head.AsSpan(0, count)) ?? (await IsUtf8Async(text, cancellation) ? null : OfHeader(contentType) ?? DetectFromContent(text));
+        Encoding? encoding = OfText(head.AsSpan(0, count))
+            ?? (await IsUtf8Async(text, cancellation) ? null : OfHeader(contentType) ?? DetectFromContent(text));
         if (encoding is null)
         {
             return null;
         }
 
-        var converted = new FileStream(newFile(), FileMode.CreateNew, FileAccess.ReadWrite, FileShare.None, bufferSize: 0, FileOptions.DeleteOnClose);
+        var converted = new FileStream(
+            newFile(),
+            FileMode.CreateNew,
+            FileAccess.ReadWrite,
+            FileShare.None,
+            bufferSize: 0,
+            FileOptions.DeleteOnClose
+        );
         try
         {
             text.Position = BomLengthOf(head.AsSpan(0, count), encoding);
-            await using Stream read = Encoding.CreateTranscodingStream(text, encoding, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false), leaveOpen: true);
+            await using Stream read = Encoding.CreateTranscodingStream(
+                text,
+                encoding,
+                new UTF8Encoding(encoderShouldEmitUTF8Identifier: false),
+                leaveOpen: true
+            );
             await read.CopyToAsync(converted, cancellation);
             return converted;
         }
@@ -106,18 +124,20 @@ internal static class SqlEncoding
         }
     }
 
-    private static Encoding? OfText(ReadOnlySpan<byte> start) => start switch
-    {
-        [0xFF, 0xFE, 0, 0, ..] => Strict("utf-32"),
-        [0, 0, 0xFE, 0xFF, ..] => Strict("utf-32BE"),
-        [0xFF, 0xFE, ..] or [not 0, 0, not 0, 0, ..] => Strict("utf-16"),
-        [0xFE, 0xFF, ..] or [0, not 0, 0, not 0, ..] => Strict("utf-16BE"),
-        _ => null,
-    };
+    private static Encoding? OfText(ReadOnlySpan<byte> start) =>
+        start switch
+        {
+            [0xFF, 0xFE, 0, 0, ..] => Strict("utf-32"),
+            [0, 0, 0xFE, 0xFF, ..] => Strict("utf-32BE"),
+            [0xFF, 0xFE, ..] or [not 0, 0, not 0, 0, ..] => Strict("utf-16"),
+            [0xFE, 0xFF, ..] or [0, not 0, 0, not 0, ..] => Strict("utf-16BE"),
+            _ => null,
+        };
 
     private static Encoding? OfHeader(string? contentType) =>
-        MediaTypeHeaderValue.TryParse(contentType, out MediaTypeHeaderValue? type) && type.CharSet?.Trim('"') is { Length: > 0 } name
-            && !name.Equals("utf-8", StringComparison.OrdinalIgnoreCase)
+        MediaTypeHeaderValue.TryParse(contentType, out MediaTypeHeaderValue? type)
+        && type.CharSet?.Trim('"') is { Length: > 0 } name
+        && !name.Equals("utf-8", StringComparison.OrdinalIgnoreCase)
             ? Strict(name)
             : null;
 
@@ -125,7 +145,9 @@ internal static class SqlEncoding
     {
         try
         {
-            return TextEncoding.Find(text, "name it, for example Content-Type: text/plain; charset=windows-1252").Encoding;
+            return TextEncoding
+                .Find(text, "name it, for example Content-Type: text/plain; charset=windows-1252")
+                .Encoding;
         }
         catch (FormatException unclear)
         {
@@ -146,7 +168,9 @@ internal static class SqlEncoding
         }
     }
 
-    private static int BomLengthOf(ReadOnlySpan<byte> start, Encoding encoding) => encoding.GetPreamble() is { Length: > 0 } mark && start.StartsWith(mark) ? mark.Length : 0;
+    private static int BomLengthOf(ReadOnlySpan<byte> start, Encoding encoding) =>
+        encoding.GetPreamble() is { Length: > 0 } mark && start.StartsWith(mark) ? mark.Length : 0;
 
-    private static RequestRefusedException Refused(Encoding encoding, DecoderFallbackException wrong) => new($"the text isn't {encoding.WebName}: {wrong.Message}");
+    private static RequestRefusedException Refused(Encoding encoding, DecoderFallbackException wrong) =>
+        new($"the text isn't {encoding.WebName}: {wrong.Message}");
 }

@@ -61,8 +61,7 @@ internal sealed class SqlTextCheck
             int done = check.Add(buffer.AsSpan(0, length), isLast: count == 0);
             buffer.AsSpan(done, length - done).CopyTo(buffer);
             kept = length - done;
-        }
-        while (count > 0);
+        } while (count > 0);
         return check.Length;
     }
 
@@ -78,7 +77,8 @@ internal sealed class SqlTextCheck
             int at = TextEncoding.ValidUtf8Length(whole);
             throw new RequestRefusedException(
                 $"the text isn't UTF-8: line {_line + whole[..at].Count((byte)'\n')} has the byte 0x{whole[at]:X2}. Say what it is, for example Content-Type: text/plain; charset=windows-1252,"
-                + " or convert it: iconv -f WINDOWS-1252 -t UTF-8 dump.sql > utf8.sql");
+                    + " or convert it: iconv -f WINDOWS-1252 -t UTF-8 dump.sql > utf8.sql"
+            );
         }
 
         int zero = _zeroAt >= 0 ? 0 : whole.IndexOf((byte)0);
@@ -97,5 +97,7 @@ internal sealed class SqlTextCheck
     }
 
     private static RequestRefusedException ZeroIn(int line) =>
-        new($"line {line} of the SQL has a zero byte, behind which SQLite reads nothing. Remove it; a value that has one is written as its bytes: CAST(x'610062' AS TEXT)");
+        new(
+            $"line {line} of the SQL has a zero byte, behind which SQLite reads nothing. Remove it; a value that has one is written as its bytes: CAST(x'610062' AS TEXT)"
+        );
 }

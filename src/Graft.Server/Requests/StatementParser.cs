@@ -69,12 +69,14 @@ internal static class StatementParser
         List<SqlStatement> statements = [];
         while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
         {
-            statements.Add(reader.TokenType switch
-            {
-                JsonTokenType.String => SqlStatement.FromUtf8(ReadSql(ref reader, body)),
-                JsonTokenType.StartArray => ReadStatement(ref reader, body, isLossless),
-                _ => throw new RequestRefusedException(NotARequest),
-            });
+            statements.Add(
+                reader.TokenType switch
+                {
+                    JsonTokenType.String => SqlStatement.FromUtf8(ReadSql(ref reader, body)),
+                    JsonTokenType.StartArray => ReadStatement(ref reader, body, isLossless),
+                    _ => throw new RequestRefusedException(NotARequest),
+                }
+            );
         }
 
         return statements;
@@ -135,7 +137,8 @@ internal static class StatementParser
         ReadOnlyMemory<byte> body,
         bool isLossless,
         List<SqlParameter> parameters,
-        ref long? rows)
+        ref long? rows
+    )
     {
         bool isFirst = true;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
@@ -174,7 +177,12 @@ internal static class StatementParser
             case JsonTokenType.StartArray:
                 return ReadBytes(ref reader);
             case JsonTokenType.StartObject:
-                return reader.Read() && reader.TokenType == JsonTokenType.PropertyName && reader.GetString() is { } tag && TaggedValue.IsTag(tag) && reader.Read()
+                return
+                    reader.Read()
+                    && reader.TokenType == JsonTokenType.PropertyName
+                    && reader.GetString() is { } tag
+                    && TaggedValue.IsTag(tag)
+                    && reader.Read()
                     ? ReadTagged(ref reader, tag)
                     : throw new RequestRefusedException("unsupported type: an object within parameters");
             default:
@@ -186,16 +194,20 @@ internal static class StatementParser
     }
 
     private static long ReadExpectedRows(ref Utf8JsonReader reader) =>
-        reader.TokenType == JsonTokenType.Number && reader.TryGetInt64(out long rows) && rows >= 0
-        && reader.Read() && reader.TokenType == JsonTokenType.EndObject
+        reader.TokenType == JsonTokenType.Number
+        && reader.TryGetInt64(out long rows)
+        && rows >= 0
+        && reader.Read()
+        && reader.TokenType == JsonTokenType.EndObject
             ? rows
             : throw new RequestRefusedException($"{ExpectedRows} takes a number of rows, alone in its object");
 
     private static SqlValue ReadTagged(ref Utf8JsonReader reader, string tag)
     {
-        SqlValue value = reader.TokenType == JsonTokenType.String && TaggedValue.TryRead(tag, reader.GetString()!, out SqlValue read)
-            ? read
-            : throw new RequestRefusedException($"{tag} takes {TaggedValue.Describe(tag)}");
+        SqlValue value =
+            reader.TokenType == JsonTokenType.String && TaggedValue.TryRead(tag, reader.GetString()!, out SqlValue read)
+                ? read
+                : throw new RequestRefusedException($"{tag} takes {TaggedValue.Describe(tag)}");
         return reader.Read() && reader.TokenType == JsonTokenType.EndObject
             ? value
             : throw new RequestRefusedException($"{tag} stands alone in its object");
@@ -212,7 +224,8 @@ internal static class StatementParser
         if (!reader.ValueSpan.ContainsAny((byte)'.', (byte)'e', (byte)'E'))
         {
             throw new RequestRefusedException(
-                $"invalid number {Text(reader)}: it doesn't fit 64 bits; write it as a real ({Text(reader)}.0) or as a text");
+                $"invalid number {Text(reader)}: it doesn't fit 64 bits; write it as a real ({Text(reader)}.0) or as a text"
+            );
         }
 
         return reader.TryGetDouble(out double real) && double.IsFinite(real)

@@ -22,19 +22,26 @@ internal static class TaggedValue
     internal static bool IsTag(string name) => name is Integer or Real or Text or Blob;
 
     /// <summary>Describes the value that a tag requires, for error messages.</summary>
-    internal static string Describe(string tag) => tag switch
-    {
-        Integer => "an integer of 64 bits as a string",
-        Real => "a number, Infinity, -Infinity or NaN as a string",
-        _ => "base64 as a string",
-    };
+    internal static string Describe(string tag) =>
+        tag switch
+        {
+            Integer => "an integer of 64 bits as a string",
+            Real => "a number, Infinity, -Infinity or NaN as a string",
+            _ => "base64 as a string",
+        };
 
     internal static bool TryRead(string tag, string content, out SqlValue value)
     {
         value = default;
         switch (tag)
         {
-            case Integer when long.TryParse(content, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long integer):
+            case Integer
+                when long.TryParse(
+                    content,
+                    NumberStyles.AllowLeadingSign,
+                    CultureInfo.InvariantCulture,
+                    out long integer
+                ):
                 value = SqlValue.FromInteger(integer);
                 return true;
             case Real when double.TryParse(content, NumberStyles.Float, CultureInfo.InvariantCulture, out double real):
@@ -47,7 +54,10 @@ internal static class TaggedValue
                     return false;
                 }
 
-                value = tag == Text ? SqlValue.FromText(bytes.AsMemory(0, length)) : SqlValue.FromBlob(bytes.AsMemory(0, length));
+                value =
+                    tag == Text
+                        ? SqlValue.FromText(bytes.AsMemory(0, length))
+                        : SqlValue.FromBlob(bytes.AsMemory(0, length));
                 return true;
             default:
                 return false;

@@ -24,13 +24,17 @@ internal sealed record AnswerForm
 
     internal ValueEncoding Typing { get; init; }
 
-    internal static AnswerForm Of(QueryParameters parameters, bool isOfQuery) => new()
-    {
-        IsOfQuery = isOfQuery,
-        IsPretty = parameters.Has("pretty"),
-        IsAssociative = parameters.Has("associative"),
-        IsQualified = parameters.Has("qualify_columns"),
-        IsOfEachStatement = parameters.Has("all_results"),
-        Typing = parameters.Find("typing") == "lossless" ? ValueEncoding.Lossless : parameters.Has("blob_array") ? ValueEncoding.BlobArray : ValueEncoding.Dialect,
-    };
+    internal static AnswerForm Of(QueryParameters parameters, bool isOfQuery) =>
+        new()
+        {
+            IsOfQuery = isOfQuery,
+            IsPretty = parameters.Has("pretty"),
+            IsAssociative = parameters.Has("associative"),
+            IsQualified = parameters.Has("qualify_columns"),
+            IsOfEachStatement = parameters.Has("all_results"),
+            Typing =
+                parameters.Find("typing") == "lossless" ? ValueEncoding.Lossless
+                : parameters.Has("blob_array") ? ValueEncoding.BlobArray
+                : ValueEncoding.Dialect,
+        };
 }

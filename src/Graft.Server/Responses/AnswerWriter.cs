@@ -9,14 +9,20 @@ internal sealed class AnswerWriter
     private readonly GoJson _json;
     private readonly AnswerForm _form;
 
-    internal AnswerWriter(IBufferWriter<byte> output, AnswerForm form) => (_json, _form) = (new GoJson(output, form.IsPretty), form);
+    internal AnswerWriter(IBufferWriter<byte> output, AnswerForm form) =>
+        (_json, _form) = (new GoJson(output, form.IsPretty), form);
 
     /// <summary>Writes the response.</summary>
     /// <param name="answer">The request's results.</param>
     /// <param name="statements">The request's statements. Clients expect one result per SQL text.</param>
     /// <param name="isAllOrNothing">Whether the statements after the first error were skipped.</param>
     /// <param name="tail">The metadata that follows the results.</param>
-    internal void Write(SqlAnswer answer, IReadOnlyList<SqlStatement> statements, bool isAllOrNothing, ResponseMetadata tail = default)
+    internal void Write(
+        SqlAnswer answer,
+        IReadOnlyList<SqlStatement> statements,
+        bool isAllOrNothing,
+        ResponseMetadata tail = default
+    )
     {
         _json.BeginObject();
         _json.Name("results");
@@ -28,7 +34,11 @@ internal sealed class AnswerWriter
         }
         else
         {
-            foreach (SqlResult? result in _form.IsOfEachStatement ? answer.Results : ByText(answer, statements, isAllOrNothing))
+            foreach (
+                SqlResult? result in _form.IsOfEachStatement
+                    ? answer.Results
+                    : ByText(answer, statements, isAllOrNothing)
+            )
             {
                 WriteResult(result, tail.Elapsed);
             }
@@ -50,7 +60,11 @@ internal sealed class AnswerWriter
 
     // A SQL text may contain several statements, all of which ran. Its result is its first error, or else its last
     // statement's result.
-    private static IEnumerable<SqlResult?> ByText(SqlAnswer answer, IReadOnlyList<SqlStatement> statements, bool isAllOrNothing)
+    private static IEnumerable<SqlResult?> ByText(
+        SqlAnswer answer,
+        IReadOnlyList<SqlStatement> statements,
+        bool isAllOrNothing
+    )
     {
         int next = 0;
         for (int item = 0; item < statements.Count; item++)

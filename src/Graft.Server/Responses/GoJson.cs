@@ -199,18 +199,23 @@ internal sealed class GoJson(IBufferWriter<byte> output, bool isPretty = false)
         byte first = text[0];
         if (first < 0x80)
         {
-            output.Write(first switch
-            {
-                (byte)'"' => "\\\""u8,
-                (byte)'\\' => "\\\\"u8,
-                (byte)'\n' => "\\n"u8,
-                (byte)'\r' => "\\r"u8,
-                (byte)'\t' => "\\t"u8,
-                (byte)'\b' => "\\b"u8,
-                (byte)'\f' => "\\f"u8,
-                _ => default,
-            });
-            if (first is not ((byte)'"' or (byte)'\\' or (byte)'\n' or (byte)'\r' or (byte)'\t' or (byte)'\b' or (byte)'\f'))
+            output.Write(
+                first switch
+                {
+                    (byte)'"' => "\\\""u8,
+                    (byte)'\\' => "\\\\"u8,
+                    (byte)'\n' => "\\n"u8,
+                    (byte)'\r' => "\\r"u8,
+                    (byte)'\t' => "\\t"u8,
+                    (byte)'\b' => "\\b"u8,
+                    (byte)'\f' => "\\f"u8,
+                    _ => default,
+                }
+            );
+            if (
+                first
+                is not ((byte)'"' or (byte)'\\' or (byte)'\n' or (byte)'\r' or (byte)'\t' or (byte)'\b' or (byte)'\f')
+            )
             {
                 Hex(first);
             }

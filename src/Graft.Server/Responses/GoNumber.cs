@@ -21,21 +21,28 @@ internal static class GoNumber
         (string digits, int point) = Split(size.ToString("R", CultureInfo.InvariantCulture));
         if (size is >= 1e-6 and < 1e21)
         {
-            return sign + (point <= 0 ? $"0.{new string('0', -point)}{digits}"
-                : point >= digits.Length ? digits + new string('0', point - digits.Length)
-                : $"{digits[..point]}.{digits[point..]}");
+            return sign
+                + (
+                    point <= 0 ? $"0.{new string('0', -point)}{digits}"
+                    : point >= digits.Length ? digits + new string('0', point - digits.Length)
+                    : $"{digits[..point]}.{digits[point..]}"
+                );
         }
 
         string fraction = digits.Length > 1 ? $".{digits[1..]}" : "";
         int exponent = point - 1;
-        return string.Create(CultureInfo.InvariantCulture, $"{sign}{digits[0]}{fraction}e{(exponent < 0 ? "-" : "+")}{Math.Abs(exponent)}");
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{sign}{digits[0]}{fraction}e{(exponent < 0 ? "-" : "+")}{Math.Abs(exponent)}"
+        );
     }
 
     // The number equals 0.Digits times ten to the power of Point.
     private static (string Digits, int Point) Split(string text)
     {
         int e = text.IndexOf('E', StringComparison.Ordinal);
-        int exponent = e < 0 ? 0 : int.Parse(text.AsSpan(e + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
+        int exponent =
+            e < 0 ? 0 : int.Parse(text.AsSpan(e + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
         string mantissa = e < 0 ? text : text[..e];
         int dot = mantissa.IndexOf('.', StringComparison.Ordinal);
         string digits = mantissa.Replace(".", "", StringComparison.Ordinal);

@@ -15,8 +15,11 @@ internal static class JsonTree
         try
         {
             using var document = JsonDocument.Parse(body);
-            return document.RootElement is { ValueKind: JsonValueKind.Object } root && root.EnumerateObject().Count() == 1
-                && root.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.String
+            return
+                document.RootElement is { ValueKind: JsonValueKind.Object } root
+                && root.EnumerateObject().Count() == 1
+                && root.TryGetProperty(name, out JsonElement value)
+                && value.ValueKind == JsonValueKind.String
                 ? value.GetString()
                 : null;
         }

@@ -39,7 +39,12 @@ internal sealed class LineWriter(PipeWriter output, AnswerForm form)
     /// <param name="level">The consistency level of a read, or null for a write.</param>
     /// <param name="index">The log index of a write, or the applied index that a read saw.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
-    internal async Task WriteAsync(IAsyncEnumerable<SqlAnswer> pieces, string? level, ulong index, CancellationToken cancellation)
+    internal async Task WriteAsync(
+        IAsyncEnumerable<SqlAnswer> pieces,
+        string? level,
+        ulong index,
+        CancellationToken cancellation
+    )
     {
         SqlFailure? refusal = null;
         RowShape? shape = null;
@@ -49,7 +54,8 @@ internal sealed class LineWriter(PipeWriter output, AnswerForm form)
             for (int i = 0; i < piece.Results.Count; i++)
             {
                 // A chunk's first result continues the rows that the previous chunk ended with.
-                shape = i == 0 && shape is not null && piece.Results[0] is SqlRows ? shape : WriteHead(piece.Results[i]);
+                shape =
+                    i == 0 && shape is not null && piece.Results[0] is SqlRows ? shape : WriteHead(piece.Results[i]);
                 await WriteRowsAsync(piece.Results[i], shape, cancellation);
             }
         }

@@ -80,7 +80,8 @@ internal sealed class PooledBufferWriter : IBufferWriter<byte>, IDisposable
     }
 
     // The pool retains its arrays, so an oversized value gets an unpooled segment.
-    private static byte[] Rent(int bytes) => bytes > LargestBytes ? GC.AllocateUninitializedArray<byte>(bytes) : ArrayPool<byte>.Shared.Rent(bytes);
+    private static byte[] Rent(int bytes) =>
+        bytes > LargestBytes ? GC.AllocateUninitializedArray<byte>(bytes) : ArrayPool<byte>.Shared.Rent(bytes);
 
     private static void Return(byte[] bytes)
     {

@@ -14,7 +14,11 @@ internal static class RenderedTime
 
     private static readonly string[] Formats =
     [
-        "yyyy-MM-dd HH:mm:ss", "yyyy-MM-ddTHH:mm:ss", "yyyy-MM-dd HH:mm", "yyyy-MM-ddTHH:mm", "yyyy-MM-dd",
+        "yyyy-MM-dd HH:mm:ss",
+        "yyyy-MM-ddTHH:mm:ss",
+        "yyyy-MM-dd HH:mm",
+        "yyyy-MM-ddTHH:mm",
+        "yyyy-MM-dd",
     ];
 
     /// <summary>Renders Unix seconds or milliseconds. Returns null beyond the year 9999.</summary>
@@ -22,9 +26,13 @@ internal static class RenderedTime
     {
         bool isMilliseconds = value is > SecondsMax or < -SecondsMax;
         long milliseconds = isMilliseconds ? value : value * 1000;
-        return milliseconds < DateTimeOffset.MinValue.ToUnixTimeMilliseconds() || milliseconds > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+        return
+            milliseconds < DateTimeOffset.MinValue.ToUnixTimeMilliseconds()
+            || milliseconds > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
             ? null
-            : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds).ToString("yyyy-MM-ddTHH:mm:ss.FFF", CultureInfo.InvariantCulture) + "Z";
+            : DateTimeOffset
+                .FromUnixTimeMilliseconds(milliseconds)
+                .ToString("yyyy-MM-ddTHH:mm:ss.FFF", CultureInfo.InvariantCulture) + "Z";
     }
 
     /// <summary>
@@ -67,7 +75,9 @@ internal static class RenderedTime
             fraction = fraction.TrimEnd('0');
         }
 
-        if (!DateTime.TryParseExact(rest, Formats, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTime time))
+        if (
+            !DateTime.TryParseExact(rest, Formats, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTime time)
+        )
         {
             return null;
         }
@@ -76,6 +86,8 @@ internal static class RenderedTime
     }
 
     private static bool IsOffset(string text) =>
-        int.TryParse(text.AsSpan(0, 2), NumberStyles.None, CultureInfo.InvariantCulture, out int hours) && hours < 24
-        && int.TryParse(text.AsSpan(3), NumberStyles.None, CultureInfo.InvariantCulture, out int minutes) && minutes < 60;
+        int.TryParse(text.AsSpan(0, 2), NumberStyles.None, CultureInfo.InvariantCulture, out int hours)
+        && hours < 24
+        && int.TryParse(text.AsSpan(3), NumberStyles.None, CultureInfo.InvariantCulture, out int minutes)
+        && minutes < 60;
 }

@@ -5,4 +5,7 @@ namespace Graft.Server;
 /// <param name="RaftIndex">The log index, if requested.</param>
 /// <param name="Sequence">The sequence number of a queued write.</param>
 internal readonly record struct ResponseMetadata(
-    TimeSpan? Elapsed = null, ulong? RaftIndex = null, long? Sequence = null);
+    TimeSpan? Elapsed = null,
+    ulong? RaftIndex = null,
+    long? Sequence = null
+);

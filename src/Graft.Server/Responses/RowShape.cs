@@ -7,7 +7,8 @@ internal sealed class RowShape
 {
     private readonly ValueEncoding _typing;
 
-    private RowShape(string[] names, string[] types, ColumnKind[] kinds, ValueEncoding typing) => (Names, Types, Kinds, _typing) = (names, types, kinds, typing);
+    private RowShape(string[] names, string[] types, ColumnKind[] kinds, ValueEncoding typing) =>
+        (Names, Types, Kinds, _typing) = (names, types, kinds, typing);
 
     internal string[] Names { get; }
 
@@ -18,15 +19,21 @@ internal sealed class RowShape
     /// <summary>
     /// The column indexes sorted by name, which is how Go writes a map. For duplicate names, the last column wins.
     /// </summary>
-    internal IEnumerable<int> ByName => Enumerable.Range(0, Names.Length)
-        .GroupBy(column => Names[column], StringComparer.Ordinal)
-        .Select(static same => same.Last())
-        .OrderBy(column => Names[column], StringComparer.Ordinal);
+    internal IEnumerable<int> ByName =>
+        Enumerable
+            .Range(0, Names.Length)
+            .GroupBy(column => Names[column], StringComparer.Ordinal)
+            .Select(static same => same.Last())
+            .OrderBy(column => Names[column], StringComparer.Ordinal);
 
     internal static RowShape Of(SqlRows rows, AnswerForm form)
     {
         int count = rows.Columns.Count;
-        (string[] names, string[] types, ColumnKind[] kinds) = (new string[count], new string[count], new ColumnKind[count]);
+        (string[] names, string[] types, ColumnKind[] kinds) = (
+            new string[count],
+            new string[count],
+            new ColumnKind[count]
+        );
         for (int i = 0; i < count; i++)
         {
             SqlColumn column = rows.Columns[i];

@@ -10,24 +10,26 @@ internal static class ValueWriter
     // A double, and therefore JavaScript, represents every integer up to this exactly.
     private const long SafeMax = (1L << 53) - 1;
 
-    internal static ColumnKind KindOf(SqlColumn column) => column.DeclaredType.ToUpperInvariant() switch
-    {
-        "BOOLEAN" => ColumnKind.Boolean,
-        "DATE" or "DATETIME" or "TIMESTAMP" => ColumnKind.Time,
-        _ => ColumnKind.Plain,
-    };
+    internal static ColumnKind KindOf(SqlColumn column) =>
+        column.DeclaredType.ToUpperInvariant() switch
+        {
+            "BOOLEAN" => ColumnKind.Boolean,
+            "DATE" or "DATETIME" or "TIMESTAMP" => ColumnKind.Time,
+            _ => ColumnKind.Plain,
+        };
 
     /// <summary>Returns the column's declared type, or the type of its first value if none is declared.</summary>
-    internal static string TypeOf(SqlColumn column, in SqlValue first) => column.DeclaredType.Length > 0
-        ? column.DeclaredType.ToLowerInvariant()
-        : first.Kind switch
-        {
-            SqlValueKind.Integer => "integer",
-            SqlValueKind.Real => "real",
-            SqlValueKind.Text => "text",
-            SqlValueKind.Blob => "blob",
-            _ => "",
-        };
+    internal static string TypeOf(SqlColumn column, in SqlValue first) =>
+        column.DeclaredType.Length > 0
+            ? column.DeclaredType.ToLowerInvariant()
+            : first.Kind switch
+            {
+                SqlValueKind.Integer => "integer",
+                SqlValueKind.Real => "real",
+                SqlValueKind.Text => "text",
+                SqlValueKind.Blob => "blob",
+                _ => "",
+            };
 
     internal static void Write(GoJson json, in SqlValue value, ColumnKind kind, ValueEncoding typing)
     {

@@ -11,7 +11,8 @@ internal sealed class RpcApi(
     ClusterView cluster,
     DataApi data,
     AdministrationApi administration,
-    Func<HttpContext, QueryParameters, RequestContext> begin)
+    Func<HttpContext, QueryParameters, RequestContext> begin
+)
 {
     internal const string StatusPath = "/graft.v1.Group/GetStatus";
 
@@ -23,24 +24,26 @@ internal sealed class RpcApi(
     private static readonly TimeSpan SessionLifetimeMax = TimeSpan.FromDays(365);
 
     internal Route[] Routes =>
-    [
-        RouteOf("/graft.v1.Group/OpenSession", RequiredPermission.Writing, OpenSessionAsync),
-        RouteOf("/graft.v1.Group/Write", RequiredPermission.Writing, WriteAsync),
-        RouteOf("/graft.v1.Group/Resolve", RequiredPermission.Writing, ResolveAsync),
-        RouteOf("/graft.v1.Group/Read", RequiredPermission.Reading, ReadAsync),
-        RouteOf(StatusPath, RequiredPermission.Login, GetStatusAsync),
-        RouteOf("/grpc.health.v1.Health/Check", RequiredPermission.Nothing, CheckAsync),
-    ];
+        [
+            RouteOf("/graft.v1.Group/OpenSession", RequiredPermission.Writing, OpenSessionAsync),
+            RouteOf("/graft.v1.Group/Write", RequiredPermission.Writing, WriteAsync),
+            RouteOf("/graft.v1.Group/Resolve", RequiredPermission.Writing, ResolveAsync),
+            RouteOf("/graft.v1.Group/Read", RequiredPermission.Reading, ReadAsync),
+            RouteOf(StatusPath, RequiredPermission.Login, GetStatusAsync),
+            RouteOf("/grpc.health.v1.Health/Check", RequiredPermission.Nothing, CheckAsync),
+        ];
 
     private static Route RouteOf(
-        string path, RequiredPermission needs, Func<RequestContext, ProtobufFields, ProtobufWriter, Task> answer) =>
-            new(path, needs)
-    {
-        Post = exchange => RpcCall.ServeAsync(
-            exchange,
-            (message, reply) => answer(exchange, new ProtobufFields(message), reply)),
-        PostReads = needs != RequiredPermission.Writing,
-    };
+        string path,
+        RequiredPermission needs,
+        Func<RequestContext, ProtobufFields, ProtobufWriter, Task> answer
+    ) =>
+        new(path, needs)
+        {
+            Post = exchange =>
+                RpcCall.ServeAsync(exchange, (message, reply) => answer(exchange, new ProtobufFields(message), reply)),
+            PostReads = needs != RequiredPermission.Writing,
+        };
 
     private async Task OpenSessionAsync(RequestContext exchange, ProtobufFields fields, ProtobufWriter reply)
     {
@@ -92,7 +95,8 @@ internal sealed class RpcApi(
         {
             throw new RequestRefusedException(
                 "a write has a session and a number, so that it takes effect once although it is sent again; call "
-                + "OpenSession first, or set idempotent, without them, if the command may be carried out twice");
+                    + "OpenSession first, or set idempotent, without them, if the command may be carried out twice"
+            );
         }
 
         string? key = isIdempotent ? null : string.Create(CultureInfo.InvariantCulture, $"{session}/{number}");
@@ -120,7 +124,9 @@ internal sealed class RpcApi(
         try
         {
             WriteResult result = await cluster.Group.ResolveAsync(
-                new WriteId(default, session, number), RpcCall.TimeoutOf(exchange.Request));
+                new WriteId(default, session, number),
+                RpcCall.TimeoutOf(exchange.Request)
+            );
             reply.WriteNumber(1, 1);
             reply.WriteNumber(2, result.Index.Value);
         }
@@ -212,7 +218,9 @@ internal sealed class RpcApi(
         if (service is not ("" or Group))
         {
             throw new RequestRefusedException(
-                StatusCodes.Status404NotFound, $"'{service}' isn't known: ask for '', '{Group}' or '{Leader}'");
+                StatusCodes.Status404NotFound,
+                $"'{service}' isn't known: ask for '', '{Group}' or '{Leader}'"
+            );
         }
 
         DefaultHttpContext asked = ContextOf(exchange, default);
@@ -232,8 +240,12 @@ internal sealed class RpcApi(
 
     // Runs an HTTP API handler in-process as the gRPC call's caller.
     private async Task<(ulong Index, byte[] Answer)> RunAsync(
-        RequestContext exchange, Func<RequestContext, Task> serve, ReadOnlyMemory<byte> body, string parameters,
-        string? key)
+        RequestContext exchange,
+        Func<RequestContext, Task> serve,
+        ReadOnlyMemory<byte> body,
+        string parameters,
+        string? key
+    )
     {
         DefaultHttpContext context = ContextOf(exchange, body);
         if (key is not null)
@@ -242,9 +254,10 @@ internal sealed class RpcApi(
         }
 
         double timeout = RpcCall.TimeoutOf(exchange.Request).TotalMilliseconds;
-        string limited = timeout < 1
-            ? parameters
-            : string.Create(CultureInfo.InvariantCulture, $"{parameters}&timeout={timeout:0}ms");
+        string limited =
+            timeout < 1
+                ? parameters
+                : string.Create(CultureInfo.InvariantCulture, $"{parameters}&timeout={timeout:0}ms");
         RequestContext inner = begin(context, QueryParameters.Parse(limited));
 
         // The response stays in memory until the client has read it, so release its reservation only then.

@@ -20,13 +20,19 @@ internal static class RpcCall
     /// <param name="exchange">The request. Its caller is authenticated and has the route's permission.</param>
     /// <param name="answer">Reads the request message and writes the response message.</param>
     internal static async Task ServeAsync(
-        RequestContext exchange, Func<ReadOnlyMemory<byte>, ProtobufWriter, Task> answer)
+        RequestContext exchange,
+        Func<ReadOnlyMemory<byte>, ProtobufWriter, Task> answer
+    )
     {
-        if (!HttpProtocol.IsHttp2(exchange.Request.Protocol)
-            || exchange.Request.ContentType?.StartsWith(ContentType, StringComparison.Ordinal) != true)
+        if (
+            !HttpProtocol.IsHttp2(exchange.Request.Protocol)
+            || exchange.Request.ContentType?.StartsWith(ContentType, StringComparison.Ordinal) != true
+        )
         {
             throw new RequestRefusedException(
-                StatusCodes.Status415UnsupportedMediaType, "this takes calls of gRPC, which come by HTTP/2");
+                StatusCodes.Status415UnsupportedMediaType,
+                "this takes calls of gRPC, which come by HTTP/2"
+            );
         }
 
         exchange.Response.ContentType = ContentType;
@@ -46,7 +52,8 @@ internal static class RpcCall
         catch (HranaException damaged)
         {
             refusal = RpcRefusal.Of(
-                new RequestRefusedException($"the message isn't one of graft.proto: {damaged.Message}"));
+                new RequestRefusedException($"the message isn't one of graft.proto: {damaged.Message}")
+            );
         }
         catch (Exception failure) when (Failures.IsKnown(failure) && !exchange.Aborted.IsCancellationRequested)
         {
@@ -63,8 +70,10 @@ internal static class RpcCall
     internal static TimeSpan TimeoutOf(HttpRequest request)
     {
         string text = request.Headers["grpc-timeout"].ToString();
-        if (text.Length is < 2 or > 9
-            || !uint.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out uint count))
+        if (
+            text.Length is < 2 or > 9
+            || !uint.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out uint count)
+        )
         {
             return TimeSpan.Zero;
         }
@@ -89,7 +98,11 @@ internal static class RpcCall
             throw new RequestRefusedException("the body isn't one message of gRPC");
         }
 
-        return body.Span[0] == 0 ? body[HeadBytes..] : throw new RequestRefusedException(
-            StatusCodes.Status501NotImplemented, "the message is compressed, and isn't unpacked here");
+        return body.Span[0] == 0
+            ? body[HeadBytes..]
+            : throw new RequestRefusedException(
+                StatusCodes.Status501NotImplemented,
+                "the message is compressed, and isn't unpacked here"
+            );
     }
 }

@@ -28,24 +28,34 @@ internal sealed record RpcRefusal(int Code, string Reason, string Text)
 
     private TimeSpan RetryAfter { get; init; }
 
-    internal static RpcRefusal Of(Exception failure) => failure switch
-    {
-        UnknownOutcomeException unknown => new RpcRefusal(DeadlineExceeded, "OUTCOME_UNKNOWN", unknown.Message)
+    internal static RpcRefusal Of(Exception failure) =>
+        failure switch
         {
-            Outcome = unknown.IsAnswerLost ? "answer-lost" : unknown.IsForgotten ? "forgotten" : "unknown",
-        },
-        OverloadedException overloaded => Of(overloaded.Reason, overloaded.Message) with
-        {
-            RetryAfter = overloaded.RetryAfter,
-        },
-        RejectedException rejected => Of(rejected.Reason, rejected.Message),
-        SessionExpiredException expired => Of(RejectReason.SessionExpired, expired.Message),
-        ReadFailedException { Reason: RejectReason.Superseded } lost =>
-            new RpcRefusal(FailedPrecondition, WordOf(lost.Reason), lost.Message) { Outcome = "unread" },
-        ReadFailedException unread => Of(unread.Reason, unread.Message) with { Outcome = "unread" },
-        DiskException { Error: DiskError.NoSpace } full => Of(RejectReason.DiskFull, full.Message),
-        _ => OfStatus(Failures.StatusOf(failure), Failures.Text(failure)),
-    };
+            UnknownOutcomeException unknown => new RpcRefusal(DeadlineExceeded, "OUTCOME_UNKNOWN", unknown.Message)
+            {
+                Outcome =
+                    unknown.IsAnswerLost ? "answer-lost"
+                    : unknown.IsForgotten ? "forgotten"
+                    : "unknown",
+            },
+            OverloadedException overloaded => Of(overloaded.Reason, overloaded.Message) with
+            {
+                RetryAfter = overloaded.RetryAfter,
+            },
+            RejectedException rejected => Of(rejected.Reason, rejected.Message),
+            SessionExpiredException expired => Of(RejectReason.SessionExpired, expired.Message),
+            ReadFailedException { Reason: RejectReason.Superseded } lost => new RpcRefusal(
+                FailedPrecondition,
+                WordOf(lost.Reason),
+                lost.Message
+            )
+            {
+                Outcome = "unread",
+            },
+            ReadFailedException unread => Of(unread.Reason, unread.Message) with { Outcome = "unread" },
+            DiskException { Error: DiskError.NoSpace } full => Of(RejectReason.DiskFull, full.Message),
+            _ => OfStatus(Failures.StatusOf(failure), Failures.Text(failure)),
+        };
 
     /// <summary>Writes the status as trailers of a response that has none yet.</summary>
     internal async Task WriteAsync(HttpResponse response)
@@ -57,31 +67,41 @@ internal sealed record RpcRefusal(int Code, string Reason, string Text)
 
     private static RpcRefusal Of(RejectReason reason, string text) => new(CodeOf(reason), WordOf(reason), text);
 
-    private static RpcRefusal OfStatus(int status, string text) => status switch
-    {
-        StatusCodes.Status413PayloadTooLarge => Of(RejectReason.TooLarge, text),
-        StatusCodes.Status403Forbidden => Of(RejectReason.Unauthorized, text),
-        StatusCodes.Status404NotFound => new RpcRefusal(NotFound, "NOT_FOUND", text),
-        StatusCodes.Status409Conflict => new RpcRefusal(FailedPrecondition, "CONFLICT", text),
-        StatusCodes.Status408RequestTimeout or StatusCodes.Status429TooManyRequests
+    private static RpcRefusal OfStatus(int status, string text) =>
+        status switch
+        {
+            StatusCodes.Status413PayloadTooLarge => Of(RejectReason.TooLarge, text),
+            StatusCodes.Status403Forbidden => Of(RejectReason.Unauthorized, text),
+            StatusCodes.Status404NotFound => new RpcRefusal(NotFound, "NOT_FOUND", text),
+            StatusCodes.Status409Conflict => new RpcRefusal(FailedPrecondition, "CONFLICT", text),
+            StatusCodes.Status408RequestTimeout
+            or StatusCodes.Status429TooManyRequests
             or StatusCodes.Status503ServiceUnavailable => Of(RejectReason.Overloaded, text),
-        StatusCodes.Status501NotImplemented => new RpcRefusal(Unimplemented, "NOT_IMPLEMENTED", text),
-        >= 400 and < 500 => Of(RejectReason.Malformed, text),
-        _ => new RpcRefusal(Internal, "INTERNAL", text) { Outcome = "unknown" },
-    };
+            StatusCodes.Status501NotImplemented => new RpcRefusal(Unimplemented, "NOT_IMPLEMENTED", text),
+            >= 400 and < 500 => Of(RejectReason.Malformed, text),
+            _ => new RpcRefusal(Internal, "INTERNAL", text) { Outcome = "unknown" },
+        };
 
-    private static int CodeOf(RejectReason reason) => reason switch
-    {
-        RejectReason.TooLarge or RejectReason.Malformed => InvalidArgument,
-        RejectReason.DiskFull => ResourceExhausted,
-        RejectReason.NoSuchGroup => NotFound,
-        RejectReason.Unauthorized => PermissionDenied,
-        RejectReason.SessionExpired or RejectReason.AnswerForgotten or RejectReason.Fenced => FailedPrecondition,
-        _ => Unavailable,
-    };
+    private static int CodeOf(RejectReason reason) =>
+        reason switch
+        {
+            RejectReason.TooLarge or RejectReason.Malformed => InvalidArgument,
+            RejectReason.DiskFull => ResourceExhausted,
+            RejectReason.NoSuchGroup => NotFound,
+            RejectReason.Unauthorized => PermissionDenied,
+            RejectReason.SessionExpired or RejectReason.AnswerForgotten or RejectReason.Fenced => FailedPrecondition,
+            _ => Unavailable,
+        };
 
-    private static string WordOf(RejectReason reason) => string.Concat(reason.ToString().Select(
-        static (letter, at) => at > 0 && char.IsUpper(letter) ? $"_{letter}" : $"{char.ToUpperInvariant(letter)}"));
+    private static string WordOf(RejectReason reason) =>
+        string.Concat(
+            reason
+                .ToString()
+                .Select(
+                    static (letter, at) =>
+                        at > 0 && char.IsUpper(letter) ? $"_{letter}" : $"{char.ToUpperInvariant(letter)}"
+                )
+        );
 
     // Encodes a google.rpc.Status with a google.rpc.ErrorInfo, plus a google.rpc.RetryInfo if there is a retry delay:
     // https://github.com/googleapis/googleapis/tree/master/google/rpc

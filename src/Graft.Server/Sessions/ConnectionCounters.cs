@@ -81,16 +81,18 @@ internal sealed partial class ConnectionCounters(ISqlDatabase database)
             string sql = statements[at].Sql;
             string word = FirstWord.Of(sql).ToString().ToUpperInvariant();
             bool isInsert = word is "INSERT" or "REPLACE";
-            string[] asked = MayCall(sql) && word != "CREATE"
-                ? [.. Calls().Matches(sql).Select(static call => call.Groups["name"].Value.ToLowerInvariant())]
-                : [];
+            string[] asked =
+                MayCall(sql) && word != "CREATE"
+                    ? [.. Calls().Matches(sql).Select(static call => call.Groups["name"].Value.ToLowerInvariant())]
+                    : [];
             if (asked.Contains(TotalCall, StringComparer.Ordinal))
             {
                 return new SqlFailure(
                     at,
                     Authorization,
                     "total_changes() isn't known on this connection, because each request runs on another one of "
-                        + "SQLite's; add up what changes() says");
+                        + "SQLite's; add up what changes() says"
+                );
             }
 
             if (_areLost && !hasInserted && asked.Length > 0)
@@ -99,19 +101,25 @@ internal sealed partial class ConnectionCounters(ISqlDatabase database)
                     at,
                     Authorization,
                     $"{asked[0]}() isn't known any more: the node that had this connection can't be reached, or has "
-                        + "ended it; use the number that the write itself has answered");
+                        + "ended it; use the number that the write itself has answered"
+                );
             }
 
             // A value substituted into the SQL text would wrongly stay the same for all rows.
             bool isMoving = hasWritten ? !hasInserted : isInsert && SeveralRows().IsMatch(sql);
-            if (!PassesAsParameters && _lastRowId != 0 && isMoving
-                && asked.Contains(LastRowIdCall, StringComparer.Ordinal))
+            if (
+                !PassesAsParameters
+                && _lastRowId != 0
+                && isMoving
+                && asked.Contains(LastRowIdCall, StringComparer.Ordinal)
+            )
             {
                 return new SqlFailure(
                     at,
                     Authorization,
                     "last_insert_rowid() isn't known here until all nodes run the new release; write the number that "
-                        + "the INSERT has returned");
+                        + "the INSERT has returned"
+                );
             }
 
             hasWritten |= !FirstWord.MayRead(sql);
@@ -138,8 +146,8 @@ internal sealed partial class ConnectionCounters(ISqlDatabase database)
         string word = FirstWord.Of(sql).ToString().ToUpperInvariant();
         bool isZero = PassesAsParameters && changes > 0 && word is "INSERT" or "REPLACE";
         _lastRowId = lastRowId != 0 || isZero ? lastRowId : _lastRowId;
-        bool changesRows = word is "INSERT" or "UPDATE" or "DELETE" or "REPLACE"
-            || (word == "WITH" && result is SqlChange);
+        bool changesRows =
+            word is "INSERT" or "UPDATE" or "DELETE" or "REPLACE" || (word == "WITH" && result is SqlChange);
         if (result is not SqlFailure && (changes > 0 || changesRows))
         {
             _changes = changes;
@@ -154,26 +162,33 @@ internal sealed partial class ConnectionCounters(ISqlDatabase database)
         };
     }
 
-    private static bool MayCall(string sql) => sql.Length < TextMax
-        && (sql.Contains(ChangesCall, StringComparison.OrdinalIgnoreCase)
-            || sql.Contains(LastRowIdCall, StringComparison.OrdinalIgnoreCase));
+    private static bool MayCall(string sql) =>
+        sql.Length < TextMax
+        && (
+            sql.Contains(ChangesCall, StringComparison.OrdinalIgnoreCase)
+            || sql.Contains(LastRowIdCall, StringComparison.OrdinalIgnoreCase)
+        );
 
     // Passes the counters as parameters that no statement references (docs/internals/sqlite.md, D5).
-    private SqlStatement WithCounterParameters(SqlStatement first) => first with
-    {
-        Parameters =
-        [
-            .. first.Parameters,
-            new SqlParameter("graft_last_insert_rowid", SqlValue.FromInteger(_lastRowId)),
-            new SqlParameter("graft_changes", SqlValue.FromInteger(_changes)),
-        ],
-    };
+    private SqlStatement WithCounterParameters(SqlStatement first) =>
+        first with
+        {
+            Parameters =
+            [
+                .. first.Parameters,
+                new SqlParameter("graft_last_insert_rowid", SqlValue.FromInteger(_lastRowId)),
+                new SqlParameter("graft_changes", SqlValue.FromInteger(_changes)),
+            ],
+        };
 
     // Leave CREATE alone: a view or trigger must evaluate the call each time it is used.
     private SqlStatement Fill(SqlStatement statement) =>
         !MayCall(statement.Sql) || FirstWord.Of(statement.Sql).Equals("CREATE", StringComparison.OrdinalIgnoreCase)
             ? statement
-            : statement with { Sql = Calls().Replace(statement.Sql, ValueOf) };
+            : statement with
+            {
+                Sql = Calls().Replace(statement.Sql, ValueOf),
+            };
 
     private static bool HasValue(SqlColumn column) => column.Name.Contains("(00", StringComparison.Ordinal);
 
@@ -211,17 +226,22 @@ internal sealed partial class ConnectionCounters(ISqlDatabase database)
     // Matches quoted text and comments first, so that calls inside them are skipped.
     [GeneratedRegex(
         """
-        '[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--[^\n]*|/\*.*?\*/
-        |\b(?<name>last_insert_rowid|changes|total_changes)\s*\(\s*\)
-        """,
-        RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture | RegexOptions.Singleline
-            | RegexOptions.IgnorePatternWhitespace | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000)]
+            '[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--[^\n]*|/\*.*?\*/
+            |\b(?<name>last_insert_rowid|changes|total_changes)\s*\(\s*\)
+            """,
+        RegexOptions.IgnoreCase
+            | RegexOptions.ExplicitCapture
+            | RegexOptions.Singleline
+            | RegexOptions.IgnorePatternWhitespace
+            | RegexOptions.CultureInvariant,
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex Calls();
 
     [GeneratedRegex(
         @"\bSELECT\b|\)\s*,\s*\(",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000)]
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex SeveralRows();
 }

@@ -24,21 +24,28 @@ internal readonly record struct ConnectionNumbers(long LastRowId, long Changes, 
     /// </summary>
     /// <param name="baton">The baton.</param>
     /// <param name="user">The user who sent it.</param>
-    internal static ConnectionNumbers? Read(string baton, string user) => baton.Split('.') switch
-    {
-        [Mark, var owner, Unknown] when owner == MarkOf(user) => Lost,
-        [Mark, var owner, var lastRowId, var changes]
-            when owner == MarkOf(user)
-            && long.TryParse(lastRowId, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long row)
-            && long.TryParse(changes, NumberStyles.None, CultureInfo.InvariantCulture, out long count) =>
-            new ConnectionNumbers(row, count),
-        _ => null,
-    };
+    internal static ConnectionNumbers? Read(string baton, string user) =>
+        baton.Split('.') switch
+        {
+            [Mark, var owner, Unknown] when owner == MarkOf(user) => Lost,
+            [Mark, var owner, var lastRowId, var changes]
+                when owner == MarkOf(user)
+                    && long.TryParse(
+                        lastRowId,
+                        NumberStyles.AllowLeadingSign,
+                        CultureInfo.InvariantCulture,
+                        out long row
+                    )
+                    && long.TryParse(changes, NumberStyles.None, CultureInfo.InvariantCulture, out long count) =>
+                new ConnectionNumbers(row, count),
+            _ => null,
+        };
 
     /// <summary>Encodes the counters as a Hrana baton with which any node can continue the stream.</summary>
-    internal string ToBaton(string user) => AreLost
-        ? $"{Mark}.{MarkOf(user)}.{Unknown}"
-        : string.Create(CultureInfo.InvariantCulture, $"{Mark}.{MarkOf(user)}.{LastRowId}.{Changes}");
+    internal string ToBaton(string user) =>
+        AreLost
+            ? $"{Mark}.{MarkOf(user)}.{Unknown}"
+            : string.Create(CultureInfo.InvariantCulture, $"{Mark}.{MarkOf(user)}.{LastRowId}.{Changes}");
 
     // Not a security measure, since another user's baton is worthless. It detects an application that mixes up its
     // connections.

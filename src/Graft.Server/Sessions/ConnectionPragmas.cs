@@ -96,9 +96,10 @@ internal sealed partial class ConnectionPragmas
     /// <summary>Resets deferred foreign keys at the end of a transaction, including an implicit one.</summary>
     internal void EndTransaction() => _set.Remove("defer_foreign_keys");
 
-    private SqlRows? ValueOf(string name) => _set.TryGetValue(name, out bool isOn)
-        ? new SqlRows(0, [new SqlColumn(name, "", "")], new[] { SqlValue.FromInteger(isOn ? 1 : 0) }, 0, 0)
-        : null;
+    private SqlRows? ValueOf(string name) =>
+        _set.TryGetValue(name, out bool isOn)
+            ? new SqlRows(0, [new SqlColumn(name, "", "")], new[] { SqlValue.FromInteger(isOn ? 1 : 0) }, 0, 0)
+            : null;
 
     private static (string Name, string Value)? Read(string sql)
     {
@@ -114,11 +115,14 @@ internal sealed partial class ConnectionPragmas
 
     [GeneratedRegex(
         """
-        ^PRAGMA\s+(main\s*\.\s*)?["`\[]?(?<name>\w+)["`\]]?\s*
-        ([=(]\s*['"]?(?<value>\w+)['"]?\s*\)?)?(?>[\s;]|--[^\n]*)*$
-        """,
-        RegexOptions.IgnorePatternWhitespace | RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture
+            ^PRAGMA\s+(main\s*\.\s*)?["`\[]?(?<name>\w+)["`\]]?\s*
+            ([=(]\s*['"]?(?<value>\w+)['"]?\s*\)?)?(?>[\s;]|--[^\n]*)*$
+            """,
+        RegexOptions.IgnorePatternWhitespace
+            | RegexOptions.IgnoreCase
+            | RegexOptions.ExplicitCapture
             | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: 1000)]
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex Pragma();
 }

@@ -40,7 +40,8 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
         SqlStatement sql,
         SqlTransactionOptions options,
         IReadOnlyList<SqlStatement> before,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         bool isNew = !IsOpen;
         switch (statement.Step)
@@ -93,7 +94,8 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
 
         if (_isOfSavepoint && result is not SqlFailure)
         {
-            int kept = statement.Step == TransactionStep.Savepoint ? _savepoints.Count
+            int kept =
+                statement.Step == TransactionStep.Savepoint ? _savepoints.Count
                 : statement.Step == TransactionStep.Release ? at
                 : at + 1;
             _savepoints.RemoveRange(kept, _savepoints.Count - kept);
@@ -109,7 +111,9 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
     /// <summary>Runs statements in the transaction.</summary>
     /// <returns>Their results, up to the first error.</returns>
     internal async ValueTask<SqlAnswer> ExecuteAsync(
-        IReadOnlyList<SqlStatement> statements, CancellationToken cancellation)
+        IReadOnlyList<SqlStatement> statements,
+        CancellationToken cancellation
+    )
     {
         if (_lost is { } lost)
         {
@@ -120,8 +124,9 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
         try
         {
             // The first error stops the request but leaves the transaction open.
-            return await FollowAsync(await open.ExecuteAsync(
-                request with { AllOrNothing = true }, AnswerBytesMax, cancellation));
+            return await FollowAsync(
+                await open.ExecuteAsync(request with { AllOrNothing = true }, AnswerBytesMax, cancellation)
+            );
         }
         catch (TransactionRefusedException over)
         {
@@ -132,7 +137,9 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
     /// <summary>Runs a statement in the transaction and streams a result of any size.</summary>
     /// <returns>The result in chunks. The statement has run by the time the first chunk arrives.</returns>
     internal async IAsyncEnumerable<SqlAnswer> StreamAsync(
-        SqlStatement statement, [EnumeratorCancellation] CancellationToken cancellation)
+        SqlStatement statement,
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
         SqlAnswer? why = _lost is { } lost ? new SqlAnswer([lost], 0, null) : null;
         SqlStream? answer = null;
@@ -175,7 +182,9 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
     private static SqlChange Done => new(0, 0, 0);
 
     private async ValueTask<(SqlTransaction Open, SqlRequest Request)> OpenAsync(
-        IReadOnlyList<SqlStatement> statements, CancellationToken cancellation)
+        IReadOnlyList<SqlStatement> statements,
+        CancellationToken cancellation
+    )
     {
         if (_open is not null)
         {
@@ -211,9 +220,17 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
 
     // Reports a conflict in the words SQLite uses when another connection has written since the transaction began
     // reading.
-    private static SqlFailure FailureOf(SqlFailure failure) => failure.Code == TransactionConflictException.Code
-        ? failure with { Item = 0, Message = $"database is locked: {failure.Message}" }
-        : failure with { Item = 0 };
+    private static SqlFailure FailureOf(SqlFailure failure) =>
+        failure.Code == TransactionConflictException.Code
+            ? failure with
+            {
+                Item = 0,
+                Message = $"database is locked: {failure.Message}",
+            }
+            : failure with
+            {
+                Item = 0,
+            };
 
     private SqlAnswer Lose(SqlFailure why)
     {

@@ -19,9 +19,7 @@ internal interface ISqlConnection : IAsyncDisposable
     ConnectionNumbers? Portable => null;
 
     /// <summary>Takes over the state of another connection. Must be called before any statement runs.</summary>
-    void ResumeFrom(ConnectionNumbers numbers)
-    {
-    }
+    void ResumeFrom(ConnectionNumbers numbers) { }
 
     /// <summary>Runs statements in order, stopping at the first error.</summary>
     /// <param name="statements">

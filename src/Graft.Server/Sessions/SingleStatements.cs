@@ -8,7 +8,11 @@ namespace Graft.Server;
 /// request.
 /// </summary>
 internal sealed class SingleStatements(
-    ISqlDatabase database, Caller caller, (string User, string Address) asker, ConnectionCounters counters)
+    ISqlDatabase database,
+    Caller caller,
+    (string User, string Address) asker,
+    ConnectionCounters counters
+)
 {
     // SQLite's primary result codes.
     private const int ReadOnly = 8;
@@ -29,7 +33,8 @@ internal sealed class SingleStatements(
         IReadOnlyList<SqlStatement> statements,
         IReadOnlyList<SqlStatement> pragmas,
         bool isOne,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         // Guessing from the first keyword is safe: the read-only connection rejects any statement that writes.
         if (statements.All(static statement => FirstWord.MayRead(statement.Sql)))
@@ -51,7 +56,8 @@ internal sealed class SingleStatements(
     internal async IAsyncEnumerable<SqlAnswer> StreamAsync(
         SqlStatement statement,
         IReadOnlyList<SqlStatement> pragmas,
-        [EnumeratorCancellation] CancellationToken cancellation)
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
         bool isRead = FirstWord.MayRead(statement.Sql);
         if (isRead && Authorize(RequiredPermission.Reading) is { } lacking)
@@ -87,7 +93,12 @@ internal sealed class SingleStatements(
 
     // Limit only the result's size, not its rows, because this protocol gives clients no way to raise a row limit.
     private SqlQuery QueryOf(IReadOnlyList<SqlStatement> statements) =>
-        new(counters.ForReading(statements)) { User = caller.AccountName, Asker = asker, RowsMax = int.MaxValue };
+        new(counters.ForReading(statements))
+        {
+            User = caller.AccountName,
+            Asker = asker,
+            RowsMax = int.MaxValue,
+        };
 
     private async ValueTask<SqlAnswer> ReadAsync(IReadOnlyList<SqlStatement> statements, CancellationToken cancellation)
     {
@@ -100,7 +111,12 @@ internal sealed class SingleStatements(
         SqlRead read = Room is { } room
             ? await room.ReadAsync(database, query, cancellation)
             : await database.QueryAsync(
-                query, () => query.AnswerBytesMax, ReadConsistency.Linearizable, default, cancellation);
+                query,
+                () => query.AnswerBytesMax,
+                ReadConsistency.Linearizable,
+                default,
+                cancellation
+            );
         return UpToError(read.Answer.Results, read.Answer.Steps);
     }
 
@@ -108,7 +124,8 @@ internal sealed class SingleStatements(
         IReadOnlyList<SqlStatement> statements,
         IReadOnlyList<SqlStatement> pragmas,
         bool isOne,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         if (Authorize(RequiredPermission.Writing) is { } lacking)
         {
@@ -126,18 +143,22 @@ internal sealed class SingleStatements(
             AnswerBytesMax = int.MaxValue,
         };
         (SqlAnswer answer, _) = await database.ExecuteOnceAsync(request, cancellation);
-        IEnumerable<SqlResult> results = answer.Results
-            .Where(result => result.Item >= before || result is SqlFailure)
+        IEnumerable<SqlResult> results = answer
+            .Results.Where(result => result.Item >= before || result is SqlFailure)
             .Select(result => result with { Item = Math.Max(0, result.Item - before) });
         return answer.Refusal is { } refusal
             ? UpToError(results.Append(refusal with { Item = Math.Max(0, refusal.Item - before) }), answer.Steps)
             : UpToError(results, answer.Steps);
     }
 
-    private SqlAnswer? Authorize(RequiredPermission needs) => caller.Lacks(needs) is { } permission
-        ? new SqlAnswer(
-            [new SqlFailure(0, Authorization, $"{caller.Name} lacks the permission {permission}")], 0, null)
-        : null;
+    private SqlAnswer? Authorize(RequiredPermission needs) =>
+        caller.Lacks(needs) is { } permission
+            ? new SqlAnswer(
+                [new SqlFailure(0, Authorization, $"{caller.Name} lacks the permission {permission}")],
+                0,
+                null
+            )
+            : null;
 
     private static SqlAnswer UpToError(IEnumerable<SqlResult> results, long steps)
     {

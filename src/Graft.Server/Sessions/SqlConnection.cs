@@ -41,20 +41,25 @@ internal sealed class SqlConnection : ISqlConnection
     private bool EnforcesKeys => _database.Machine is not { EnforcesForeignKeys: false };
 
     public async ValueTask<SqlAnswer> ExecuteAsync(
-        IReadOnlyList<SqlStatement> statements, CancellationToken cancellation)
+        IReadOnlyList<SqlStatement> statements,
+        CancellationToken cancellation
+    )
     {
         ArgumentNullException.ThrowIfNull(statements);
         (int Item, SqlStatement Statement)[] all =
-            [.. statements.SelectMany(static (text, item) => text.Split().Select(one => (item, one)))];
+        [
+            .. statements.SelectMany(static (text, item) => text.Split().Select(one => (item, one))),
+        ];
         var results = new List<SqlResult>();
         long steps = 0;
-        for (int at = 0; at < all.Length && (results.Count == 0 || results[^1] is not SqlFailure);)
+        for (int at = 0; at < all.Length && (results.Count == 0 || results[^1] is not SqlFailure); )
         {
             int count = CountJoined(all.AsSpan(at));
             SqlStatement[] joined = [.. all.Skip(at).Take(count).Select(static each => each.Statement)];
-            SqlAnswer answer = count == 1 && await TryHandleAsync(joined[0], cancellation) is { } known
-                ? new SqlAnswer([known], 0, null)
-                : await RunAsync(joined, isOne: count > 1, cancellation);
+            SqlAnswer answer =
+                count == 1 && await TryHandleAsync(joined[0], cancellation) is { } known
+                    ? new SqlAnswer([known], 0, null)
+                    : await RunAsync(joined, isOne: count > 1, cancellation);
             results.AddRange(answer.Results.Select(result => result with { Item = all[at + result.Item].Item }));
             steps += answer.Steps;
             at += count;
@@ -64,7 +69,9 @@ internal sealed class SqlConnection : ISqlConnection
     }
 
     public async ValueTask<SqlAnswer> ExecuteAsOneAsync(
-        IReadOnlyList<SqlStatement> statements, CancellationToken cancellation)
+        IReadOnlyList<SqlStatement> statements,
+        CancellationToken cancellation
+    )
     {
         ArgumentNullException.ThrowIfNull(statements);
         if (!IsAutocommit)
@@ -78,7 +85,9 @@ internal sealed class SqlConnection : ISqlConnection
     }
 
     public async IAsyncEnumerable<SqlResult> StreamAsync(
-        SqlStatement statement, [EnumeratorCancellation] CancellationToken cancellation)
+        SqlStatement statement,
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
         ArgumentNullException.ThrowIfNull(statement);
         if (await TryHandleAsync(statement, cancellation) is { } known)
@@ -141,7 +150,8 @@ internal sealed class SqlConnection : ISqlConnection
         if (TransactionStatement.Read(statement.Sql) is not { } change)
         {
             return IsAutocommit
-                ? _pragmas.TryHandle(statement.Sql, EnforcesKeys) : _pragmas.TryHandleInTransaction(statement.Sql);
+                ? _pragmas.TryHandle(statement.Sql, EnforcesKeys)
+                : _pragmas.TryHandleInTransaction(statement.Sql);
         }
 
         var options = new SqlTransactionOptions
@@ -152,7 +162,12 @@ internal sealed class SqlConnection : ISqlConnection
             ForeignKeysOff = _pragmas.AreForeignKeysOff,
         };
         SqlResult result = await _transaction.ChangeAsync(
-            change, statement, options, _pragmas.WithinTransaction, cancellation);
+            change,
+            statement,
+            options,
+            _pragmas.WithinTransaction,
+            cancellation
+        );
         if (IsAutocommit)
         {
             _pragmas.EndTransaction();
@@ -162,7 +177,10 @@ internal sealed class SqlConnection : ISqlConnection
     }
 
     private async ValueTask<SqlAnswer> RunAsync(
-        IReadOnlyList<SqlStatement> statements, bool isOne, CancellationToken cancellation)
+        IReadOnlyList<SqlStatement> statements,
+        bool isOne,
+        CancellationToken cancellation
+    )
     {
         if (_counters.Validate(statements) is { } unknown)
         {

@@ -39,23 +39,28 @@ internal readonly partial record struct TransactionStatement(TransactionStep Ste
                 _ => name.Length > 0 ? TransactionStep.RollBackTo : TransactionStep.RollBack,
             },
             name,
-            match.Groups["readonly"].Success);
+            match.Groups["readonly"].Success
+        );
     }
 
     // libSQL clients begin a read-only transaction with BEGIN TRANSACTION READONLY.
     [GeneratedRegex(
         """
-        ^(
-            BEGIN(\s+(DEFERRED|IMMEDIATE|EXCLUSIVE|CONCURRENT|(?<readonly>READONLY)))?
-                (\s+TRANSACTION(\s+(?<readonly>READONLY)|\s+\w+)?)?
-            |(COMMIT|END)(\s+TRANSACTION(\s+\w+)?)?
-            |ROLLBACK(\s+TRANSACTION(\s+(?!TO\b)\w+)?)?
-                (\s+TO(\s+SAVEPOINT)?\s+(?<name>"[^"]+"|'[^']+'|`[^`]+`|\[[^\]]+\]|\w+))?
-            |(SAVEPOINT|RELEASE(\s+SAVEPOINT)?)\s+(?<name>"[^"]+"|'[^']+'|`[^`]+`|\[[^\]]+\]|\w+)
-        )(?>[\s;]|--[^\n]*|/\*.*?\*/)*$
-        """,
-        RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant
-            | RegexOptions.IgnorePatternWhitespace | RegexOptions.Singleline,
-        matchTimeoutMilliseconds: 1000)]
+            ^(
+                BEGIN(\s+(DEFERRED|IMMEDIATE|EXCLUSIVE|CONCURRENT|(?<readonly>READONLY)))?
+                    (\s+TRANSACTION(\s+(?<readonly>READONLY)|\s+\w+)?)?
+                |(COMMIT|END)(\s+TRANSACTION(\s+\w+)?)?
+                |ROLLBACK(\s+TRANSACTION(\s+(?!TO\b)\w+)?)?
+                    (\s+TO(\s+SAVEPOINT)?\s+(?<name>"[^"]+"|'[^']+'|`[^`]+`|\[[^\]]+\]|\w+))?
+                |(SAVEPOINT|RELEASE(\s+SAVEPOINT)?)\s+(?<name>"[^"]+"|'[^']+'|`[^`]+`|\[[^\]]+\]|\w+)
+            )(?>[\s;]|--[^\n]*|/\*.*?\*/)*$
+            """,
+        RegexOptions.IgnoreCase
+            | RegexOptions.ExplicitCapture
+            | RegexOptions.CultureInvariant
+            | RegexOptions.IgnorePatternWhitespace
+            | RegexOptions.Singleline,
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex Grammar();
 }

@@ -13,7 +13,8 @@ public sealed class ServerOptions
     // Stores the options shared with the node. The initializer sets the defaults that differ from the node's.
     private readonly NodeOptions _node = new()
     {
-        Listen = new NodeAddress("127.0.0.1", 4001), OutagePatience = TimeSpan.FromSeconds(2),
+        Listen = new NodeAddress("127.0.0.1", 4001),
+        OutagePatience = TimeSpan.FromSeconds(2),
     };
 
     private long? _requestBytesMax;
@@ -297,7 +298,10 @@ public sealed class ServerOptions
         {
             // Restrict access: an upload may contain the whole database, and the parent directory may predate this node
             // and have wider permissions.
-            Directory.CreateDirectory(Uploads, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            Directory.CreateDirectory(
+                Uploads,
+                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+            );
         }
 
         return Path.Combine(Uploads, Path.GetRandomFileName());
@@ -318,7 +322,9 @@ public sealed class ServerOptions
     {
         var options = new SqliteOptions
         {
-            Directory = Path.Combine(DataDirectory!, "sqlite"), Library = SqliteLibrary, TimeZone = TimeZone,
+            Directory = Path.Combine(DataDirectory!, "sqlite"),
+            Library = SqliteLibrary,
+            TimeZone = TimeZone,
         };
         return _foreignKeys is { } told ? options with { ForeignKeys = told } : options;
     }
@@ -347,25 +353,41 @@ public sealed class ServerOptions
 
         Require(
             Listen.IsLoopback || SecretFile is not null || AllowAnonymousBeyondLoopback,
-            $"Listen ({Listen}) is reached from other machines, and whoever reaches it may do anything. Set SecretFile, so that everybody has to log in; or listen on 127.0.0.1; or set AllowAnonymousBeyondLoopback if that network is trusted.");
-        Require(Tls is not { AllowsPlain: true, RequiresClientCertificate: true }, "Tls: AllowsPlain and RequiresClientCertificate exclude each other. Who connects without TLS shows no certificate.");
+            $"Listen ({Listen}) is reached from other machines, and whoever reaches it may do anything. Set SecretFile, so that everybody has to log in; or listen on 127.0.0.1; or set AllowAnonymousBeyondLoopback if that network is trusted."
+        );
+        Require(
+            Tls is not { AllowsPlain: true, RequiresClientCertificate: true },
+            "Tls: AllowsPlain and RequiresClientCertificate exclude each other. Who connects without TLS shows no certificate."
+        );
         Require(RequestBytesMax > 0, $"RequestBytesMax ({RequestBytesMax}) must be above zero.");
         Require(LoadBytesMax > 0, $"LoadBytesMax ({LoadBytesMax}) must be above zero.");
-        Require(RequestsBytesMax >= RequestBytesMax, $"RequestsBytesMax ({RequestsBytesMax}) must be at least RequestBytesMax ({RequestBytesMax}).");
+        Require(
+            RequestsBytesMax >= RequestBytesMax,
+            $"RequestsBytesMax ({RequestsBytesMax}) must be at least RequestBytesMax ({RequestBytesMax})."
+        );
         Require(HttpConnectionsMax > 0, $"HttpConnectionsMax ({HttpConnectionsMax}) must be above zero.");
         Require(QueueRequestsMax > 0, $"QueueRequestsMax ({QueueRequestsMax}) must be above zero.");
         Require(DrainTimeout >= TimeSpan.Zero, $"DrainTimeout ({DrainTimeout}) must not be below zero.");
         Require(StopDelay >= TimeSpan.Zero, $"StopDelay ({StopDelay}) must not be below zero.");
-        Require(OtlpCollector is null or { IsAbsoluteUri: true, Scheme: "http" or "https" }, $"OtlpCollector ({OtlpCollector}) must be an address such as http://localhost:4318.");
-        Require(OtlpInterval >= TimeSpan.FromSeconds(1) && OtlpInterval <= TimeSpan.FromHours(1), $"OtlpInterval ({OtlpInterval}) must be a second to an hour.");
+        Require(
+            OtlpCollector is null or { IsAbsoluteUri: true, Scheme: "http" or "https" },
+            $"OtlpCollector ({OtlpCollector}) must be an address such as http://localhost:4318."
+        );
+        Require(
+            OtlpInterval >= TimeSpan.FromSeconds(1) && OtlpInterval <= TimeSpan.FromHours(1),
+            $"OtlpInterval ({OtlpInterval}) must be a second to an hour."
+        );
         Require(OtlpCollector is null || OtlpExport.FindError() is null, OtlpExport.FindError() ?? "");
         Require(
-            ArchiveRetention >= TimeSpan.FromDays(1), $"ArchiveRetention ({ArchiveRetention}) must be a day at least.");
+            ArchiveRetention >= TimeSpan.FromDays(1),
+            $"ArchiveRetention ({ArchiveRetention}) must be a day at least."
+        );
         string? archiveFault = ArchiveSettings.FindFault();
         Require(archiveFault is null, archiveFault ?? "");
         Require(
             Archive is null || StateMachine is null,
-            "Archive and StateMachine exclude each other: what is archived is restored as an SQLite database.");
+            "Archive and StateMachine exclude each other: what is archived is restored as an SQLite database."
+        );
         if (wrong.Count > 0)
         {
             throw new ArgumentException(string.Join(" ", wrong), paramName: null);

@@ -6,7 +6,10 @@ namespace Graft.Server;
 internal sealed class CollectorWatch(Uri collector, Action<string> tell)
 {
     // Strip the user info, which may contain a password.
-    private readonly string _name = collector.GetComponents(UriComponents.AbsoluteUri & ~UriComponents.UserInfo, UriFormat.UriEscaped);
+    private readonly string _name = collector.GetComponents(
+        UriComponents.AbsoluteUri & ~UriComponents.UserInfo,
+        UriFormat.UriEscaped
+    );
     private int _isFailing;
 
     /// <summary>Creates an HTTP handler that sends the exports and monitors their results.</summary>
@@ -17,7 +20,9 @@ internal sealed class CollectorWatch(Uri collector, Action<string> tell)
         bool wasFailing = Interlocked.Exchange(ref _isFailing, trouble is null ? 0 : 1) == 1;
         if (trouble is not null && !wasFailing)
         {
-            tell($"The collector {_name} doesn't take measurements and traces: {trouble.TrimEnd('.')}. They are dropped until it does; this is said once.");
+            tell(
+                $"The collector {_name} doesn't take measurements and traces: {trouble.TrimEnd('.')}. They are dropped until it does; this is said once."
+            );
         }
         else if (trouble is null && wasFailing)
         {
@@ -40,7 +45,10 @@ internal sealed class CollectorWatch(Uri collector, Action<string> tell)
             }
         }
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             try
             {

@@ -47,14 +47,17 @@ internal sealed class OtlpExport
         _meters = Sdk.CreateMeterProviderBuilder()
             .ConfigureResource(Describe)
             .AddMeter(Name)
-            .AddOtlpExporter((exporter, reader) =>
-            {
-                Direct(exporter, "metrics");
-                if (interval is { } pause)
+            .AddOtlpExporter(
+                (exporter, reader) =>
                 {
-                    reader.PeriodicExportingMetricReaderOptions.ExportIntervalMilliseconds = (int)pause.TotalMilliseconds;
+                    Direct(exporter, "metrics");
+                    if (interval is { } pause)
+                    {
+                        reader.PeriodicExportingMetricReaderOptions.ExportIntervalMilliseconds = (int)
+                            pause.TotalMilliseconds;
+                    }
                 }
-            })
+            )
             .Build();
         _traces = Sdk.CreateTracerProviderBuilder()
             .ConfigureResource(Describe)
@@ -63,14 +66,22 @@ internal sealed class OtlpExport
             .Build();
 
         // The detector comes last, so OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES take precedence.
-        void Describe(ResourceBuilder resource) => resource.AddService(Name, serviceInstanceId: node.ToString()).AddEnvironmentVariableDetector();
+        void Describe(ResourceBuilder resource) =>
+            resource.AddService(Name, serviceInstanceId: node.ToString()).AddEnvironmentVariableDetector();
 
         void Direct(OtlpExporterOptions exporter, string signal)
         {
             string? own = Environment.GetEnvironmentVariable(EndpointOf(signal));
             exporter.Protocol = IsGrpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf;
-            exporter.Endpoint = !string.IsNullOrEmpty(own) ? new Uri(own) : IsGrpc ? collector : new Uri($"{collector.AbsoluteUri.TrimEnd('/')}/v1/{signal}");
-            exporter.HttpClientFactory = () => new HttpClient(watch.NewHandler()) { Timeout = TimeSpan.FromMilliseconds(exporter.TimeoutMilliseconds) };
+            exporter.Endpoint =
+                !string.IsNullOrEmpty(own) ? new Uri(own)
+                : IsGrpc ? collector
+                : new Uri($"{collector.AbsoluteUri.TrimEnd('/')}/v1/{signal}");
+            exporter.HttpClientFactory = () =>
+                new HttpClient(watch.NewHandler())
+                {
+                    Timeout = TimeSpan.FromMilliseconds(exporter.TimeoutMilliseconds),
+                };
         }
     }
 
@@ -78,14 +89,18 @@ internal sealed class OtlpExport
     internal static bool HasInterval => !string.IsNullOrEmpty(Environment.GetEnvironmentVariable(Interval));
 
     /// <summary>Returns an error message for an invalid environment variable, or null if all are valid.</summary>
-    internal static string? FindError() => Environment.GetEnvironmentVariable(Protocol) is { Length: > 0 } protocol && protocol is not ("grpc" or "http/protobuf")
-        ? $"{Protocol} ('{protocol}') must be http/protobuf or grpc."
-        : HasNoAddress("metrics") || HasNoAddress("traces") ? $"{EndpointOf("metrics")} and {EndpointOf("traces")} must be addresses such as http://localhost:4318/v1/metrics."
+    internal static string? FindError() =>
+        Environment.GetEnvironmentVariable(Protocol) is { Length: > 0 } protocol
+        && protocol is not ("grpc" or "http/protobuf")
+            ? $"{Protocol} ('{protocol}') must be http/protobuf or grpc."
+        : HasNoAddress("metrics") || HasNoAddress("traces")
+            ? $"{EndpointOf("metrics")} and {EndpointOf("traces")} must be addresses such as http://localhost:4318/v1/metrics."
         : null;
 
     private static string EndpointOf(string signal) => $"OTEL_EXPORTER_OTLP_{signal.ToUpperInvariant()}_ENDPOINT";
 
-    private static bool HasNoAddress(string signal) => Environment.GetEnvironmentVariable(EndpointOf(signal)) is { Length: > 0 } text
+    private static bool HasNoAddress(string signal) =>
+        Environment.GetEnvironmentVariable(EndpointOf(signal)) is { Length: > 0 } text
         && !(Uri.TryCreate(text, UriKind.Absolute, out Uri? address) && address.Scheme is "http" or "https");
 
     private static bool IsGrpc => Environment.GetEnvironmentVariable(Protocol) == "grpc";
@@ -96,7 +111,10 @@ internal sealed class OtlpExport
     /// <remarks>Waiting for an unresponsive collector would take seconds and delay the leadership transfer.</remarks>
     internal async Task BeginEndAsync()
     {
-        _ending = Task.WhenAll(Task.Run(_meters.Dispose, CancellationToken.None), Task.Run(_traces.Dispose, CancellationToken.None));
+        _ending = Task.WhenAll(
+            Task.Run(_meters.Dispose, CancellationToken.None),
+            Task.Run(_traces.Dispose, CancellationToken.None)
+        );
         _late = Task.Delay(SendTimeout, _time, CancellationToken.None);
         await Task.WhenAny(_ending, Task.Delay(CollectTimeout, _time, CancellationToken.None));
     }

@@ -17,11 +17,13 @@ internal sealed class ArchiveMeter : IDisposable
             "graft.archive.delay",
             () => archive.Health.Behind.TotalSeconds,
             "s",
-            "Age of the oldest write that this node should have archived and hasn't.");
+            "Age of the oldest write that this node should have archived and hasn't."
+        );
         _meter.CreateObservableGauge(
             "graft.archive.failing",
             () => archive.Health.Trouble.Length > 0 ? 1 : 0,
-            description: "1 if this node hasn't been able to use the archive for a minute or longer.");
+            description: "1 if this node hasn't been able to use the archive for a minute or longer."
+        );
     }
 
     public void Dispose() => _meter.Dispose();

@@ -23,7 +23,14 @@ internal sealed class LastBackupFile
         try
         {
             string text = _path is not null && File.Exists(_path) ? File.ReadAllText(_path).Trim() : "";
-            _ticks = DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset at) ? at.UtcTicks : 0;
+            _ticks = DateTimeOffset.TryParse(
+                text,
+                CultureInfo.InvariantCulture,
+                DateTimeStyles.AssumeUniversal,
+                out DateTimeOffset at
+            )
+                ? at.UtcTicks
+                : 0;
         }
         catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
         {
@@ -31,7 +38,8 @@ internal sealed class LastBackupFile
         }
     }
 
-    internal DateTimeOffset? At => Volatile.Read(ref _ticks) is > 0 and var ticks ? new DateTimeOffset(ticks, TimeSpan.Zero) : null;
+    internal DateTimeOffset? At =>
+        Volatile.Read(ref _ticks) is > 0 and var ticks ? new DateTimeOffset(ticks, TimeSpan.Zero) : null;
 
     internal void Set(DateTimeOffset now)
     {

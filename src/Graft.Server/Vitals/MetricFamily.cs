@@ -27,11 +27,16 @@ internal sealed class MetricFamily
     {
         bool isCounter = IsOf(instrument, typeof(Counter<>), typeof(ObservableCounter<>));
         bool isHistogram = IsOf(instrument, typeof(Histogram<>));
-        _type = isHistogram ? "histogram" : isCounter ? "counter" : "gauge";
+        _type =
+            isHistogram ? "histogram"
+            : isCounter ? "counter"
+            : "gauge";
         _isObserved = instrument.IsObservable;
         _isSummed = !instrument.IsObservable && IsOf(instrument, typeof(Counter<>), typeof(UpDownCounter<>));
         _bounds = isHistogram ? BoundsOf(instrument) : null;
-        _description = (instrument.Description ?? "").ReplaceLineEndings(" ").Replace("\\", "\\\\", StringComparison.Ordinal);
+        _description = (instrument.Description ?? "")
+            .ReplaceLineEndings(" ")
+            .Replace("\\", "\\\\", StringComparison.Ordinal);
         _meterLabels = Labels([.. instrument.Meter.Tags ?? []], "");
         Name = NameOf(instrument, isCounter);
     }
@@ -47,8 +52,16 @@ internal sealed class MetricFamily
         {
             lock (_gate)
             {
-                return _bounds is null || _series.Count == 0 ? null
-                    : (_bounds, [.. Enumerable.Range(0, _bounds.Length + 1).Select(bucket => _series.Values.Sum(series => series.Buckets![bucket]))]);
+                return _bounds is null || _series.Count == 0
+                    ? null
+                    : (
+                        _bounds,
+                        [
+                            .. Enumerable
+                                .Range(0, _bounds.Length + 1)
+                                .Select(bucket => _series.Values.Sum(series => series.Buckets![bucket])),
+                        ]
+                    );
             }
         }
     }
@@ -130,7 +143,10 @@ internal sealed class MetricFamily
             text.Append(CultureInfo.InvariantCulture, $"{Name}_bucket{{{labels}{separator}le=\"{bound}\"}} {count}\n");
         }
 
-        text.Append(CultureInfo.InvariantCulture, $"{Name}_sum{Braced(labels)} {Number(series.Value)}\n{Name}_count{Braced(labels)} {count}\n");
+        text.Append(
+            CultureInfo.InvariantCulture,
+            $"{Name}_sum{Braced(labels)} {Number(series.Value)}\n{Name}_count{Braced(labels)} {count}\n"
+        );
     }
 
     // Caches the last series. Consecutive measurements usually have the same tags, and formatting them would dominate
@@ -173,28 +189,38 @@ internal sealed class MetricFamily
     private static bool IsOf(Instrument instrument, params ReadOnlySpan<Type> kinds) =>
         instrument.GetType() is { IsGenericType: true } type && kinds.Contains(type.GetGenericTypeDefinition());
 
-    private static double[] BoundsOf(Instrument instrument) => instrument switch
-    {
-        Histogram<double> { Advice.HistogramBucketBoundaries: { } bounds } => [.. bounds],
-        Histogram<long> { Advice.HistogramBucketBoundaries: { } bounds } => [.. bounds.Select(static bound => (double)bound)],
-        _ => DefaultBounds,
-    };
+    private static double[] BoundsOf(Instrument instrument) =>
+        instrument switch
+        {
+            Histogram<double> { Advice.HistogramBucketBoundaries: { } bounds } => [.. bounds],
+            Histogram<long> { Advice.HistogramBucketBoundaries: { } bounds } =>
+            [
+                .. bounds.Select(static bound => (double)bound),
+            ],
+            _ => DefaultBounds,
+        };
 
     // Converts an OpenTelemetry name to Prometheus style: no dots, with suffixes for the unit and for counters.
     private static string NameOf(Instrument instrument, bool isCounter)
     {
-        string unit = instrument.Unit switch { "s" => "_seconds", "By" => "_bytes", "ms" => "_milliseconds", _ => "" };
+        string unit = instrument.Unit switch
+        {
+            "s" => "_seconds",
+            "By" => "_bytes",
+            "ms" => "_milliseconds",
+            _ => "",
+        };
         string name = Cleaned(instrument.Name);
         return $"{name}{(name.EndsWith(unit, StringComparison.Ordinal) ? "" : unit)}{(isCounter ? "_total" : "")}";
     }
 
     private static string Cleaned(string name) => string.Create(name.Length, name, static (span, source) =>
-    {
-        for (int i = 0; i < span.Length; i++)
         {
-            span[i] = char.IsAsciiLetterOrDigit(source[i]) ? source[i] : '_';
-        }
-    });
+            for (int i = 0; i < span.Length; i++)
+            {
+                span[i] = char.IsAsciiLetterOrDigit(source[i]) ? source[i] : '_';
+            }
+        });
 
     private static string Labels(ReadOnlySpan<KeyValuePair<string, object?>> tags, string before)
     {
@@ -202,7 +228,9 @@ internal sealed class MetricFamily
         foreach ((string key, object? value) in tags)
         {
             string text = Convert.ToString(value, CultureInfo.InvariantCulture) ?? "";
-            string escaped = text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
+            string escaped = text.Replace("\\", "\\\\", StringComparison.Ordinal)
+                .Replace("\"", "\\\"", StringComparison.Ordinal)
+                .Replace("\n", "\\n", StringComparison.Ordinal);
             labels.Append(labels.Length > 0 ? "," : "").Append(Cleaned(key)).Append("=\"").Append(escaped).Append('"');
         }
 
@@ -211,7 +239,8 @@ internal sealed class MetricFamily
 
     private static string Braced(string labels) => labels.Length > 0 ? $"{{{labels}}}" : "";
 
-    private static string Number(double value) => double.IsPositiveInfinity(value) ? "+Inf"
+    private static string Number(double value) =>
+        double.IsPositiveInfinity(value) ? "+Inf"
         : double.IsNegativeInfinity(value) ? "-Inf"
         : value.ToString("R", CultureInfo.InvariantCulture);
 

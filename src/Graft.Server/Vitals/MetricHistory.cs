@@ -43,7 +43,11 @@ internal sealed class MetricHistory : IDisposable
             new("transactions", "", "Open transactions", () => vitals.Database.Machine?.OpenTransactions.Open),
         ];
         _timer = TimeProvider.System.CreateTimer(
-            static history => _ = ((MetricHistory)history!).SampleAsync(), this, Interval, Interval);
+            static history => _ = ((MetricHistory)history!).SampleAsync(),
+            this,
+            Interval,
+            Interval
+        );
     }
 
     /// <summary>
@@ -108,9 +112,10 @@ internal sealed class MetricHistory : IDisposable
         try
         {
             bool isDiskDue = _seconds++ % DiskSeconds == 0;
-            NodeVitals next = _last is null || isDiskDue || _vitals.ConsumeChange()
-                ? await _vitals.ReadAsync()
-                : _vitals.WithTimes(_last);
+            NodeVitals next =
+                _last is null || isDiskDue || _vitals.ConsumeChange()
+                    ? await _vitals.ReadAsync()
+                    : _vitals.WithTimes(_last);
             Volatile.Write(ref _last, next);
             if (isDiskDue)
             {

@@ -24,7 +24,10 @@ internal sealed class MetricsPage : IDisposable
         {
             if (IsShown(instrument))
             {
-                listener.EnableMeasurementEvents(instrument, _families.GetOrAdd(instrument, static each => new MetricFamily(each)));
+                listener.EnableMeasurementEvents(
+                    instrument,
+                    _families.GetOrAdd(instrument, static each => new MetricFamily(each))
+                );
             }
         };
         _listener.MeasurementsCompleted = (instrument, state) => _families.TryRemove(instrument, out MetricFamily? _);
@@ -46,7 +49,8 @@ internal sealed class MetricsPage : IDisposable
     /// Returns a histogram's bucket upper bounds and counts, summed over all series. Null if nothing was recorded.
     /// </summary>
     /// <param name="instrument">The instrument's dotted name.</param>
-    internal (double[] Bounds, long[] Counts)? BucketsOf(string instrument) => _families.FirstOrDefault(each => each.Key.Name == instrument).Value?.Buckets;
+    internal (double[] Bounds, long[] Counts)? BucketsOf(string instrument) =>
+        _families.FirstOrDefault(each => each.Key.Name == instrument).Value?.Buckets;
 
     /// <remarks>Scrapes are serialized, because each starts by clearing the previous one's observed values.</remarks>
     internal string Render()
@@ -71,7 +75,9 @@ internal sealed class MetricsPage : IDisposable
         }
         catch (AggregateException failed)
         {
-            return Render($"# {failed.InnerExceptions.Count.ToString(CultureInfo.InvariantCulture)} instruments failed: {failed.InnerExceptions[0].Message.ReplaceLineEndings(" ")}\n");
+            return Render(
+                $"# {failed.InnerExceptions.Count.ToString(CultureInfo.InvariantCulture)} instruments failed: {failed.InnerExceptions[0].Message.ReplaceLineEndings(" ")}\n"
+            );
         }
 
         return Render("");
@@ -103,5 +109,7 @@ internal sealed class MetricsPage : IDisposable
 
     private void Listen<T>(Func<T, double> convert)
         where T : struct =>
-        _listener.SetMeasurementEventCallback<T>((_, value, tags, state) => ((MetricFamily)state!).Record(convert(value), tags));
+        _listener.SetMeasurementEventCallback<T>(
+            (_, value, tags, state) => ((MetricFamily)state!).Record(convert(value), tags)
+        );
 }

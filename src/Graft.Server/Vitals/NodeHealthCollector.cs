@@ -20,7 +20,12 @@ internal sealed class NodeHealthCollector : IDisposable
         (_cluster, _backups, Database) = (cluster, new LastBackupFile(cluster.Options.DataDirectory), database);
         _commits = new RecentTimes(() => metrics.BucketsOf("graft.write.commit.duration"), TimeProvider.System);
         _flushes = new RecentTimes(() => metrics.BucketsOf("graft.log.flush.duration"), TimeProvider.System);
-        _timer = TimeProvider.System.CreateTimer(static signs => ((NodeHealthCollector)signs!).Sample(), this, RecentTimes.Interval, RecentTimes.Interval);
+        _timer = TimeProvider.System.CreateTimer(
+            static signs => ((NodeHealthCollector)signs!).Sample(),
+            this,
+            RecentTimes.Interval,
+            RecentTimes.Interval
+        );
     }
 
     internal static string Version => typeof(NodeHealthCollector).Assembly.GetName().Version?.ToString(3) ?? "";
@@ -66,7 +71,10 @@ internal sealed class NodeHealthCollector : IDisposable
             CommitSlow = slow,
             FlushSlow = _flushes.Sum().Slow,
             BackupAt = _backups.At,
-            MissingCopies = status.Role != Role.Leader ? null : status.CopyShortage is { } shortage ? shortage.Wanted - shortage.Copies : 0,
+            MissingCopies =
+                status.Role != Role.Leader ? null
+                : status.CopyShortage is { } shortage ? shortage.Wanted - shortage.Copies
+                : 0,
             FullCopies = status.CopyShortage?.Copies,
             CertificateExpires = _cluster.Node.CertificateExpires,
             AddressConflict = _cluster.Node.AddressConflict,
@@ -85,7 +93,8 @@ internal sealed class NodeHealthCollector : IDisposable
                 (transactions?.ConflictsByTable ?? new Dictionary<string, long>(StringComparer.Ordinal))
                     .OrderByDescending(static table => table.Value)
                     .Take(3)
-                    .Select(static table => $"{table.Key} {table.Value}")),
+                    .Select(static table => $"{table.Key} {table.Value}")
+            ),
         };
         return _cluster.Options.DataDirectory is { } directory ? WithDisk(vitals, Path.GetFullPath(directory)) : vitals;
     }
@@ -126,7 +135,11 @@ internal sealed class NodeHealthCollector : IDisposable
 
     // A file may be deleted during the enumeration.
     private static long? SizeOf(string directory, string files) =>
-        Directory.Exists(directory) ? new DirectoryInfo(directory).EnumerateFiles(files, SearchOption.AllDirectories).Sum(static file => file.Exists ? file.Length : 0) : null;
+        Directory.Exists(directory)
+            ? new DirectoryInfo(directory)
+                .EnumerateFiles(files, SearchOption.AllDirectories)
+                .Sum(static file => file.Exists ? file.Length : 0)
+            : null;
 
     private void Sample()
     {

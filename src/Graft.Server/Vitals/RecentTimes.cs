@@ -53,7 +53,12 @@ internal sealed class RecentTimes(Func<(double[] Bounds, long[] Counts)?> read, 
 
         long[] counts = [.. now.Select((count, bucket) => count - (bucket < before.Length ? before[bucket] : 0))];
         long all = counts.Sum();
-        return (window, all, all > 0 ? Quantile(bounds, counts, 0.5) : null, all >= CountMin ? Quantile(bounds, counts, 0.99) : null);
+        return (
+            window,
+            all,
+            all > 0 ? Quantile(bounds, counts, 0.5) : null,
+            all >= CountMin ? Quantile(bounds, counts, 0.99) : null
+        );
     }
 
     /// <summary>

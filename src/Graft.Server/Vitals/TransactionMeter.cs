@@ -16,51 +16,54 @@ internal sealed class TransactionMeter : IDisposable
     internal TransactionMeter(NodeId node, ISqlDatabase database)
     {
         _meter = new Meter(new MeterOptions(MeterName) { Tags = [new("graft.node", node.ToString())] });
-        Gauge(
-            "graft.transactions.open",
-            "{transaction}",
-            "Transactions that are open on this node.",
-            static counts => counts.Open);
-        Gauge(
-            "graft.transactions.oldest",
-            "s",
-            "How long the oldest of them has been open.",
-            static counts => counts.Oldest.TotalSeconds);
+        Gauge("graft.transactions.open", "{transaction}", "Transactions that are open on this node.", static counts =>
+            counts.Open
+        );
+        Gauge("graft.transactions.oldest", "s", "How long the oldest of them has been open.", static counts =>
+            counts.Oldest.TotalSeconds
+        );
         Gauge(
             "graft.transactions.saved.size",
             "By",
             "Bytes of the database that are kept for them beside its file.",
-            static counts => counts.SavedBytes);
-        Counter(
-            "graft.transactions.committed",
-            "Transactions that were committed.",
-            static counts => [new Measurement<long>(counts.Committed)]);
+            static counts => counts.SavedBytes
+        );
+        Counter("graft.transactions.committed", "Transactions that were committed.", static counts =>
+            [new Measurement<long>(counts.Committed)]
+        );
         Counter(
             "graft.transactions.expired",
             "Transactions that were rolled back because their time was over.",
-            static counts => [new Measurement<long>(counts.Expired)]);
+            static counts => [new Measurement<long>(counts.Expired)]
+        );
         Counter(
             "graft.transactions.conflicts",
             "Transactions that weren't committed because others had interfered.",
-            static counts => counts.ConflictsByTable.Select(
-                static table => new Measurement<long>(
-                    table.Value, new KeyValuePair<string, object?>("graft.table", table.Key))));
+            static counts =>
+                counts.ConflictsByTable.Select(static table => new Measurement<long>(
+                    table.Value,
+                    new KeyValuePair<string, object?>("graft.table", table.Key)
+                ))
+        );
 
         void Gauge(string name, string unit, string description, Func<TransactionCounts, double> value) =>
             _meter.CreateObservableGauge<double>(
                 name,
-                () => database.SharedTransactions is { } counts
-                    ? [new Measurement<double>(value(counts))]
-                    : Array.Empty<Measurement<double>>(),
+                () =>
+                    database.SharedTransactions is { } counts
+                        ? [new Measurement<double>(value(counts))]
+                        : Array.Empty<Measurement<double>>(),
                 unit,
-                description);
+                description
+            );
 
         void Counter(string name, string description, Func<TransactionCounts, IEnumerable<Measurement<long>>> values) =>
             _meter.CreateObservableCounter<long>(
                 name,
                 () => database.SharedTransactions is { } counts ? values(counts) : [],
                 "{transaction}",
-                description);
+                description
+            );
     }
 
     public void Dispose() => _meter.Dispose();

@@ -15,7 +15,8 @@ namespace Graft.Server;
 /// <param name="guard">Authenticates callers and provides this node's credential.</param>
 /// <param name="time">The clock for the polling delays.</param>
 /// <param name="tell">Receives a log message whenever the reason for waiting changes.</param>
-internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, TimeProvider time, Action<string> tell) : IEndpointHost
+internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, TimeProvider time, Action<string> tell)
+    : IEndpointHost
 {
     // The limit on remembered members that contacted this node. A few are enough, since more would lead to the same
     // cluster.
@@ -35,7 +36,8 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
     /// <summary>
     /// A random id of this process, by which a node recognizes that it has contacted itself under another name.
     /// </summary>
-    internal ulong InstanceId { private get; init; } = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+    internal ulong InstanceId { private get; init; } =
+        BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
     /// <summary>This node's advertised address.</summary>
     internal required NodeAddress Address { get; init; }
@@ -68,7 +70,13 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     internal async Task<NodeAddress?> WaitAsync(CancellationToken cancellation)
     {
-        var options = new EndpointOptions { Node = WaitingCall.Expected, Incarnation = new Incarnation(1), Listen = Address, Advertised = Address };
+        var options = new EndpointOptions
+        {
+            Node = WaitingCall.Expected,
+            Incarnation = new Incarnation(1),
+            Listen = Address,
+            Advertised = Address,
+        };
         await using var door = new Endpoint(options, network, time, new SeededRandom(InstanceId), this);
         await door.StartAsync(cancellation);
         IsOver = false;
@@ -102,11 +110,14 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
         }
 
         PeerProbeResult[] found = await Task.WhenAll(
-            named.Select((address, at) => ProbeAsync(address, isHeard: at >= told, cancellation)));
+            named.Select((address, at) => ProbeAsync(address, isHeard: at >= told, cancellation))
+        );
 
         // Joining through a node that rejects this one permanently fails startup with that error. Allow that only for
         // addresses from the operator, not for one learned from an unverified handshake.
-        PeerProbeResult? caller = Array.Find(found[told..], static each => each is { IsJoinable: true, Trouble.Length: 0 });
+        PeerProbeResult? caller = Array.Find(found[told..], static each =>
+            each is { IsJoinable: true, Trouble.Length: 0 }
+        );
         string doubt = caller is null ? "" : Doubt(found[..told], caller);
         PeerProbeResult[] known = caller is not null && doubt.Length == 0 ? [.. found[..told], caller] : found[..told];
         if (known.Where(static each => each.IsJoinable).MinBy(static each => each.Trouble.Length) is { } member)
@@ -114,7 +125,13 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
             return (member.Address, true);
         }
 
-        WaitingReply[] rivals = [.. found.Select(static each => each.Waiting).OfType<WaitingReply>().Where(each => each.IsFounding && each.Life != InstanceId)];
+        WaitingReply[] rivals =
+        [
+            .. found
+                .Select(static each => each.Waiting)
+                .OfType<WaitingReply>()
+                .Where(each => each.IsFounding && each.Life != InstanceId),
+        ];
         bool hasAll = Array.TrueForAll(found, static each => each.Waiting is not null);
         if (wasFounding && hasAll && rivals.Length == 0 && IsStillAll(named))
         {
@@ -134,12 +151,14 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
     // that once had a node at this address. Any node that the operator configured may belong to the right one, so each
     // must first report that it has no data.
     private string Doubt(PeerProbeResult[] named, PeerProbeResult caller) =>
-        guard.Credential is not null || Array.TrueForAll(named, static each => each.Waiting is not null) ? ""
-        : $"{caller.Address} of cluster {caller.Cluster} looks for a node here. "
-            + $"If that is the right cluster, start this node with -c {caller.Address}.";
+        guard.Credential is not null || Array.TrueForAll(named, static each => each.Waiting is not null)
+            ? ""
+            : $"{caller.Address} of cluster {caller.Cluster} looks for a node here. "
+                + $"If that is the right cluster, start this node with -c {caller.Address}.";
 
     private bool IsBefore(WaitingReply rival) =>
-        string.CompareOrdinal(rival.Address, Address.ToString()) is var order && (order < 0 || (order == 0 && rival.Life < InstanceId));
+        string.CompareOrdinal(rival.Address, Address.ToString()) is var order
+        && (order < 0 || (order == 0 && rival.Life < InstanceId));
 
     // During the probes, an operator may have added a node, or a member may have contacted this one.
     private bool IsStillAll(NodeAddress[] asked)
@@ -158,14 +177,28 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
         var caller = new CallConnectionOptions { Credential = guard.Credential, ProvesForAddress = isHeard };
         try
         {
-            await using CallConnection connection =
-                await CallConnection.OpenAsync(caller, network, address, time, cancellation);
-            CallReply reply = await connection.CallAsync(CallMethod.Describe, GraftNode.DefaultGroup, default, ProbeTimeout, cancellation);
+            await using CallConnection connection = await CallConnection.OpenAsync(
+                caller,
+                network,
+                address,
+                time,
+                cancellation
+            );
+            CallReply reply = await connection.CallAsync(
+                CallMethod.Describe,
+                GraftNode.DefaultGroup,
+                default,
+                ProbeTimeout,
+                cancellation
+            );
 
             // A cluster without a leader can't admit members. Joining it wouldn't help and would hinder its recovery.
             return GroupInfo.TryRead(reply.Body.Span) is { Leader: not null }
                 ? new PeerProbeResult(address) { IsJoinable = true, Cluster = connection.Server.Cluster }
-                : new PeerProbeResult(address) { Trouble = $"{address} belongs to cluster {connection.Server.Cluster}, which nobody leads now." };
+                : new PeerProbeResult(address)
+                {
+                    Trouble = $"{address} belongs to cluster {connection.Server.Cluster}, which nobody leads now.",
+                };
         }
         catch (HelloRefusedException refused)
         {
@@ -173,19 +206,39 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
         }
         catch (IOException failure)
         {
-            return new PeerProbeResult(address) { Trouble = $"{address} may belong to a cluster, and doesn't say: {failure.Message}" };
+            return new PeerProbeResult(address)
+            {
+                Trouble = $"{address} may belong to a cluster, and doesn't say: {failure.Message}",
+            };
         }
     }
 
     private async Task<PeerProbeResult> ProbeWaitingAsync(
-        CallConnectionOptions caller, NodeAddress address, HelloRefusedException refused,
-        CancellationToken cancellation)
+        CallConnectionOptions caller,
+        NodeAddress address,
+        HelloRefusedException refused,
+        CancellationToken cancellation
+    )
     {
         try
         {
             await using CallConnection connection = await CallConnection.OpenAsync(
-                caller with { Expected = WaitingCall.Expected }, network, address, time, cancellation);
-            CallReply reply = await connection.CallAsync(CallMethod.Wait, GraftNode.DefaultGroup, new WaitingCall(false, []).Encode(), ProbeTimeout, cancellation);
+                caller with
+                {
+                    Expected = WaitingCall.Expected,
+                },
+                network,
+                address,
+                time,
+                cancellation
+            );
+            CallReply reply = await connection.CallAsync(
+                CallMethod.Wait,
+                GraftNode.DefaultGroup,
+                new WaitingCall(false, []).Encode(),
+                ProbeTimeout,
+                cancellation
+            );
             return WaitingReply.TryRead(reply.Body.Span, out WaitingReply waiting)
                 ? new PeerProbeResult(address) { Waiting = waiting }
                 : new PeerProbeResult(address) { Trouble = $"{address} answers, and can't say what it waits for." };
@@ -194,16 +247,22 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
         {
             // The peer is a member. If it rejects this node permanently, the join is rejected the same way and startup
             // fails.
-            string advice = caller.ProvesForAddress && refused.Refusal.Code == RefusalCode.Unauthorized
-                ? $" If it's a member of the right cluster, start this node with -c {address}." : "";
+            string advice =
+                caller.ProvesForAddress && refused.Refusal.Code == RefusalCode.Unauthorized
+                    ? $" If it's a member of the right cluster, start this node with -c {address}."
+                    : "";
             return new PeerProbeResult(address)
             {
-                IsJoinable = !refused.Refusal.IsPassing, Trouble = $"{refused.Message}{advice}",
+                IsJoinable = !refused.Refusal.IsPassing,
+                Trouble = $"{refused.Message}{advice}",
             };
         }
         catch (IOException failure)
         {
-            return new PeerProbeResult(address) { Trouble = $"{address} may belong to a cluster, and doesn't say: {failure.Message}" };
+            return new PeerProbeResult(address)
+            {
+                Trouble = $"{address} may belong to a cluster, and doesn't say: {failure.Message}",
+            };
         }
     }
 
@@ -211,7 +270,8 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
     {
         IEnumerable<string> all = found.Select(static each => each.Trouble).Append(doubt);
         string[] troubles = [.. all.Where(static each => each.Length > 0)];
-        string reason = troubles.Length > 0 ? string.Join(' ', troubles)
+        string reason =
+            troubles.Length > 0 ? string.Join(' ', troubles)
             : rivals.Length > 0 ? $"{rivals[0].Address} is founding a cluster."
             : $"Nobody has founded a cluster yet. To found one, once: graft bootstrap -c {string.Join(',', found.Select(static each => each.Address).Append(Address).Distinct().Order(ByText))}";
         lock (_gate)
@@ -227,7 +287,9 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
         tell($"{WaitingCall.Refusal} {reason}");
     }
 
-    private static readonly Comparer<NodeAddress> ByText = Comparer<NodeAddress>.Create(static (left, right) => string.CompareOrdinal(left.ToString(), right.ToString()));
+    private static readonly Comparer<NodeAddress> ByText = Comparer<NodeAddress>.Create(
+        static (left, right) => string.CompareOrdinal(left.ToString(), right.ToString())
+    );
 
     // A handshake's claims are unverified. So the address is probed like any other and must prove the secret, if there
     // is one.
@@ -275,28 +337,28 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
                 _shouldBootstrap = true;
             }
 
-            return new(new CallReply(ReplyStatus.Done, new WaitingReply(_isBootstrapping, InstanceId, Address.ToString(), _reason).Encode()));
+            return new(
+                new CallReply(
+                    ReplyStatus.Done,
+                    new WaitingReply(_isBootstrapping, InstanceId, Address.ToString(), _reason).Encode()
+                )
+            );
         }
     }
 
     void IEndpointHost.Happened(in NetworkEvent what) => RecordCaller(what.Hello);
 
-    void IEndpointHost.Faulted(Exception exception) => tell($"A connection failed in a way that nobody expected. {exception}");
+    void IEndpointHost.Faulted(Exception exception) =>
+        tell($"A connection failed in a way that nobody expected. {exception}");
 
     // No node connects as a peer, because there is no cluster yet.
     void IEndpointHost.Received(PeerMessage message) => message.Release();
 
-    void IEndpointHost.PeerConnected(NodeId node, Welcome welcome)
-    {
-    }
+    void IEndpointHost.PeerConnected(NodeId node, Welcome welcome) { }
 
-    void IEndpointHost.PeerLost(NodeId node, string why)
-    {
-    }
+    void IEndpointHost.PeerLost(NodeId node, string why) { }
 
-    void IEndpointHost.PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised)
-    {
-    }
+    void IEndpointHost.PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised) { }
 
     ISnapshotSource? IEndpointHost.FindSnapshot(GroupId group, EntryId last, NodeId asker) => null;
 }

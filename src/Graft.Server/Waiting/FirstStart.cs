@@ -41,7 +41,12 @@ internal sealed class FirstStart(IDisk disk)
     /// </param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="DiskException">The data directory can't be read or written.</exception>
-    internal async Task DecideAsync(BootstrapCoordinator room, NodeOptions node, Func<NodeAddress, CancellationToken, Task>? beforeJoin, CancellationToken cancellation)
+    internal async Task DecideAsync(
+        BootstrapCoordinator room,
+        NodeOptions node,
+        Func<NodeAddress, CancellationToken, Task>? beforeJoin,
+        CancellationToken cancellation
+    )
     {
         if (!IsNew)
         {

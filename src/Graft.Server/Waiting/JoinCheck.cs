@@ -15,7 +15,11 @@ namespace Graft.Server;
 /// <param name="credential">This node's credential.</param>
 /// <param name="named">The configured join addresses.</param>
 internal sealed class JoinCheck(
-    ClusterView cluster, INetwork network, Credential? credential, IEnumerable<NodeAddress> named)
+    ClusterView cluster,
+    INetwork network,
+    Credential? credential,
+    IEnumerable<NodeAddress> named
+)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
@@ -40,17 +44,18 @@ internal sealed class JoinCheck(
                     .. all.Where(each => each.Cluster is { } other && other != cluster.Node.Cluster)
                         .Select(static each => $"{each.Address} belongs to cluster {each.Cluster}"),
                 ];
-                cluster.OtherCluster = others.Length == 0 ? ""
-                    : "This node was told to join other nodes, but its data belong to cluster "
-                        + $"{cluster.Node.Cluster}, and {string.Join(", ", others)}.";
+                cluster.OtherCluster =
+                    others.Length == 0
+                        ? ""
+                        : "This node was told to join other nodes, but its data belong to cluster "
+                            + $"{cluster.Node.Cluster}, and {string.Join(", ", others)}.";
                 if (others.Length > 0)
                 {
                     _found.TrySetResult(cluster.OtherCluster);
                 }
 
                 left = [.. all.Where(each => each.Cluster != cluster.Node.Cluster).Select(static each => each.Address)];
-            }
-            while (left.Length > 0 && await timer.WaitForNextTickAsync(stopping));
+            } while (left.Length > 0 && await timer.WaitForNextTickAsync(stopping));
         }
         catch (OperationCanceledException)
         {
@@ -65,8 +70,13 @@ internal sealed class JoinCheck(
         try
         {
             var caller = new CallConnectionOptions { Credential = credential };
-            await using CallConnection answered =
-                await CallConnection.OpenAsync(caller, network, address, time, stopping);
+            await using CallConnection answered = await CallConnection.OpenAsync(
+                caller,
+                network,
+                address,
+                time,
+                stopping
+            );
             return answered.Server.Cluster.Value == 0 ? null : answered.Server.Cluster;
         }
         catch (Exception unanswered) when (unanswered is IOException or HelloRefusedException)

@@ -24,7 +24,10 @@ namespace Graft.Server;
 /// The id and address of each member with a known address, the directory's own node first.
 /// </param>
 internal sealed record MembersFile(
-    string Directory, string Cluster, ImmutableArray<(string Node, NodeAddress Address)> Members)
+    string Directory,
+    string Cluster,
+    ImmutableArray<(string Node, NodeAddress Address)> Members
+)
 {
     private const string Name = "members";
     private const int BytesMax = 64 << 10;
@@ -42,10 +45,10 @@ internal sealed record MembersFile(
     internal static MembersFile? FindCluster(string directory, NodeAddress address)
     {
         MembersFile[] beside = ReadSiblings(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)));
-        return Array.Find(
-            beside,
-            note => note.Members.Any(member => member.Address == address)
-                && !Array.Exists(beside, home => home.Own == address && home.Cluster == note.Cluster));
+        return Array.Find(beside, note =>
+            note.Members.Any(member => member.Address == address)
+            && !Array.Exists(beside, home => home.Own == address && home.Cluster == note.Cluster)
+        );
     }
 
     /// <summary>Rewrites the file periodically, and once more at shutdown in case the node was removed.</summary>
@@ -127,11 +130,16 @@ internal sealed record MembersFile(
     {
         try
         {
-            return Path.GetDirectoryName(directory) is not { } parent ? []
-                : [.. System.IO.Directory.EnumerateDirectories(parent)
-                    .Where(each => each != directory)
-                    .Select(Read)
-                    .OfType<MembersFile>()];
+            return Path.GetDirectoryName(directory) is not { } parent
+                ? []
+                :
+                [
+                    .. System
+                        .IO.Directory.EnumerateDirectories(parent)
+                        .Where(each => each != directory)
+                        .Select(Read)
+                        .OfType<MembersFile>(),
+                ];
         }
         catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
         {

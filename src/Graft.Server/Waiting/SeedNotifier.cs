@@ -14,7 +14,12 @@ namespace Graft.Server;
 /// <param name="network">Opens the connections.</param>
 /// <param name="credential">This node's credential.</param>
 /// <param name="named">The configured seed addresses.</param>
-internal sealed class SeedNotifier(ClusterView cluster, INetwork network, Credential? credential, IEnumerable<NodeAddress> named)
+internal sealed class SeedNotifier(
+    ClusterView cluster,
+    INetwork network,
+    Credential? credential,
+    IEnumerable<NodeAddress> named
+)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
@@ -34,7 +39,10 @@ internal sealed class SeedNotifier(ClusterView cluster, INetwork network, Creden
                 }
 
                 // Skip members: the regular peer links already contact them.
-                HashSet<NodeAddress?> members = [.. status.Membership.Members.ToArray().Select(member => cluster.Find(status, member.Id))];
+                HashSet<NodeAddress?> members =
+                [
+                    .. status.Membership.Members.ToArray().Select(member => cluster.Find(status, member.Id)),
+                ];
                 foreach (NodeAddress address in _left.Where(each => !members.Contains(each)).ToArray())
                 {
                     await InviteAsync(address, time, stopping);
@@ -51,7 +59,12 @@ internal sealed class SeedNotifier(ClusterView cluster, INetwork network, Creden
     // those and rejects the connection with a temporary error.
     private async Task InviteAsync(NodeAddress address, TimeProvider time, CancellationToken stopping)
     {
-        var caller = new CallConnectionOptions { Cluster = cluster.Node.Cluster, Advertised = cluster.Address, Credential = credential };
+        var caller = new CallConnectionOptions
+        {
+            Cluster = cluster.Node.Cluster,
+            Advertised = cluster.Address,
+            Credential = credential,
+        };
         try
         {
             // If the handshake succeeds, the node has data. Keep contacting it, because it may lose its disk later.

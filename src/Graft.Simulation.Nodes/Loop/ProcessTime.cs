@@ -40,7 +40,8 @@ internal sealed class ProcessTime(WorldLoop loop, SimulatedProcess process, long
     }
 
     /// <summary>Converts a duration on this clock to simulated time.</summary>
-    internal TimeSpan InWorld(TimeSpan own) => drift == 0 ? own : new((long)((Int128)own.Ticks * Million / (Million + drift)) + 1);
+    internal TimeSpan InWorld(TimeSpan own) =>
+        drift == 0 ? own : new((long)((Int128)own.Ticks * Million / (Million + drift)) + 1);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {

@@ -104,7 +104,8 @@ internal class SimulatedProcess : SimulatedThreads
     internal override ITimer CreateOwnTimer(TimerCallback callback, object state) =>
         Time.CreateOwnTimer(callback, state);
 
-    public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException("Nothing may wait for the loop.");
+    public override void Send(SendOrPostCallback d, object? state) =>
+        throw new NotSupportedException("Nothing may wait for the loop.");
 
     public override SynchronizationContext CreateCopy() => this;
 

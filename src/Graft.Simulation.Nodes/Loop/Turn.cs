@@ -12,7 +12,8 @@ internal readonly record struct Turn(SimulatedProcess Process, SendOrPostCallbac
             Type? type = target?.GetType();
 
             // An async continuation is boxed in a generic type whose last type argument is its state machine.
-            return (type is { IsGenericType: true } ? type.GetGenericArguments()[^1] : type)?.FullName ?? Callback.Method.Name;
+            return (type is { IsGenericType: true } ? type.GetGenericArguments()[^1] : type)?.FullName
+                ?? Callback.Method.Name;
         }
     }
 }

@@ -70,7 +70,8 @@ internal sealed class WorldLoop
     /// </summary>
     /// <param name="interval">The simulated time between calls.</param>
     /// <param name="look">The observer. It may fail the run, but must change nothing else.</param>
-    internal void Observe(TimeSpan interval, Action look) => (_observeInterval, _observer, _observeAt) = (interval.Ticks, look, _now + interval.Ticks);
+    internal void Observe(TimeSpan interval, Action look) =>
+        (_observeInterval, _observer, _observeAt) = (interval.Ticks, look, _now + interval.Ticks);
 
     /// <summary>Fails the run. Only the first failure is kept.</summary>
     internal void Fail(string what, string? where = null)
@@ -94,7 +95,10 @@ internal sealed class WorldLoop
         var turn = new Turn(process, callback, state);
         if (process.LateTurns > 0 && _order.Chance(process.LateTurns))
         {
-            _due.Enqueue(new Due(null, 0, turn), (_now + _order.Next(TimeSpan.Zero, process.LateMax).Ticks, ++_numbers));
+            _due.Enqueue(
+                new Due(null, 0, turn),
+                (_now + _order.Next(TimeSpan.Zero, process.LateMax).Ticks, ++_numbers)
+            );
         }
         else
         {
@@ -179,7 +183,6 @@ internal sealed class WorldLoop
         {
             NameBusy(turn);
         }
-
         unchecked
         {
             Digest = (Digest ^ (((ulong)at << 48) + ((ulong)_ready.Count << 40) + (ulong)_now)) * 1099511628211;
@@ -217,8 +220,16 @@ internal sealed class WorldLoop
         _busy[name] = _busy.GetValueOrDefault(name) + 1;
         if (Turns - _turnsBefore > TurnsMax)
         {
-            string most = string.Join(", ", _busy.OrderByDescending(static each => each.Value).Take(8).Select(static each => $"{each.Key} ({each.Value})"));
-            Fail($"not so: nobody is busy without end: {TurnsMax} turns within a second, the last {TurnsNamed} by {most}");
+            string most = string.Join(
+                ", ",
+                _busy
+                    .OrderByDescending(static each => each.Value)
+                    .Take(8)
+                    .Select(static each => $"{each.Key} ({each.Value})")
+            );
+            Fail(
+                $"not so: nobody is busy without end: {TurnsMax} turns within a second, the last {TurnsNamed} by {most}"
+            );
         }
     }
 

@@ -7,7 +7,12 @@ namespace Graft.Simulation.Nodes;
 /// <param name="state">The argument for the callback.</param>
 /// <param name="isOwn">Whether the timer has a dedicated thread. Other timers fire on the thread pool.</param>
 internal sealed class WorldTimer(
-    WorldLoop loop, SimulatedProcess process, TimerCallback callback, object? state, bool isOwn) : ITimer, IThreadPoolWorkItem
+    WorldLoop loop,
+    SimulatedProcess process,
+    TimerCallback callback,
+    object? state,
+    bool isOwn
+) : ITimer, IThreadPoolWorkItem
 {
     private ulong _number;
     private TimeSpan _period;

@@ -67,19 +67,36 @@ internal sealed class CommandHistory(WorldLoop loop)
         {
             Require(
                 _applied[length] == (at.Index.Value, command, at.Time, at.Seed),
-                $"all nodes apply the same: {node} has {at} {command} at {length}, and {_applied[length]} was applied there");
+                $"all nodes apply the same: {node} has {at} {command} at {length}, and {_applied[length]} was applied there"
+            );
             return;
         }
 
-        Require(length == _applied.Count, $"no node leaves a command out: {node} is at {length}, the world at {_applied.Count}");
-        Require(_applied.Count == 0 || _applied[^1].Index < at.Index.Value, $"indexes grow: {node} applies {at} {command} behind {(_applied.Count == 0 ? default : _applied[^1])}");
-        Require(_applied.Count == 0 || _applied[^1].Time <= at.Time, $"time never goes back: {node} applies {at} {command} behind {(_applied.Count == 0 ? default : _applied[^1])}");
+        Require(
+            length == _applied.Count,
+            $"no node leaves a command out: {node} is at {length}, the world at {_applied.Count}"
+        );
+        Require(
+            _applied.Count == 0 || _applied[^1].Index < at.Index.Value,
+            $"indexes grow: {node} applies {at} {command} behind {(_applied.Count == 0 ? default : _applied[^1])}"
+        );
+        Require(
+            _applied.Count == 0 || _applied[^1].Time <= at.Time,
+            $"time never goes back: {node} applies {at} {command} behind {(_applied.Count == 0 ? default : _applied[^1])}"
+        );
         Require(
             at.Time <= ProcessTime.Epoch + loop.Elapsed + loop.WallErrorMax + ClockTolerance,
-            $"no time is later than every clock: {node} applies {at} {command} {loop.Elapsed} after the beginning");
+            $"no time is later than every clock: {node} applies {at} {command} {loop.Elapsed} after the beginning"
+        );
         Require(_submitted.Contains(command), $"only what somebody asked for is applied: {node} applies {command}");
-        Require(_positions.TryAdd(command, length), $"a write takes effect once: {node} applies {command} at {length} ({at}), and it was applied at {PositionOf(command)}");
-        Require(!_rejected.Contains(command), $"what was rejected never takes effect: {node} applies {command} at {length} ({at})");
+        Require(
+            _positions.TryAdd(command, length),
+            $"a write takes effect once: {node} applies {command} at {length} ({at}), and it was applied at {PositionOf(command)}"
+        );
+        Require(
+            !_rejected.Contains(command),
+            $"what was rejected never takes effect: {node} applies {command} at {length} ({at})"
+        );
         _applied.Add((at.Index.Value, command, at.Time, at.Seed));
         unchecked
         {
@@ -103,12 +120,24 @@ internal sealed class CommandHistory(WorldLoop loop)
     /// <param name="floor">The known length when the call began.</param>
     internal void Acknowledge(string command, LogIndex index, ReadOnlyMemory<byte>? answer, int floor)
     {
-        Require(_positions.TryGetValue(command, out int place), $"what is acknowledged was applied: {command} at {index}");
-        Require(_applied[place].Index == index.Value, $"a write is where its caller was told: {command} is at {_applied[place].Index}, and was said to be at {index}");
+        Require(
+            _positions.TryGetValue(command, out int place),
+            $"what is acknowledged was applied: {command} at {index}"
+        );
+        Require(
+            _applied[place].Index == index.Value,
+            $"a write is where its caller was told: {command} is at {_applied[place].Index}, and was said to be at {index}"
+        );
         string expected = ListMachine.Answer(place + 1, command);
         string came = answer is { } told ? Encoding.UTF8.GetString(told.Span) : expected;
-        Require(came == expected, $"a write is answered by its own application: {command} got '{came}', and '{expected}' was answered");
-        Require(place >= floor, $"a write comes behind all that was known when it began: {command} is at {place}, and {floor} commands were known");
+        Require(
+            came == expected,
+            $"a write is answered by its own application: {command} got '{came}', and '{expected}' was answered"
+        );
+        Require(
+            place >= floor,
+            $"a write comes behind all that was known when it began: {command} is at {place}, and {floor} commands were known"
+        );
         Acknowledged++;
         Know(place + 1);
     }
@@ -118,7 +147,10 @@ internal sealed class CommandHistory(WorldLoop loop)
     /// </summary>
     internal void Reject(string command, string why)
     {
-        Require(!_positions.ContainsKey(command), $"what was rejected hasn't taken effect: {command} was applied at {PositionOf(command)}, and its caller was told: {why}");
+        Require(
+            !_positions.ContainsKey(command),
+            $"what was rejected hasn't taken effect: {command} was applied at {PositionOf(command)}, and its caller was told: {why}"
+        );
         _rejected.Add(command);
     }
 
@@ -133,7 +165,10 @@ internal sealed class CommandHistory(WorldLoop loop)
         string[] parts = Encoding.UTF8.GetString(answer.Span).Split(' ');
         int length = int.Parse(parts[0], CultureInfo.InvariantCulture);
         ulong digest = ulong.Parse(parts[1], CultureInfo.InvariantCulture);
-        Require(length <= _applied.Count && _digests[length] == digest, $"a read sees what was applied: {what} saw {length} commands with digest {digest:x}");
+        Require(
+            length <= _applied.Count && _digests[length] == digest,
+            $"a read sees what was applied: {what} saw {length} commands with digest {digest:x}"
+        );
         Require(length >= floor, $"a read sees all that it has to: {what} saw {length} commands, and {floor} were due");
         Reads++;
         if (isKnown)

@@ -9,7 +9,8 @@ namespace Graft.Simulation.Nodes;
 /// <param name="pause">Delays an operation, to simulate a slow state machine.</param>
 /// <param name="write">Delays writing a snapshot, to simulate a large state.</param>
 internal class ListMachine(CommandHistory history, string node, Func<Task> pause, Func<Task> write)
-    : IStateMachine, IDigest
+    : IStateMachine,
+        IDigest
 {
     private readonly List<string> _applied = [];
 
@@ -32,7 +33,8 @@ internal class ListMachine(CommandHistory history, string node, Func<Task> pause
         return Encoding.UTF8.GetString(end < 0 ? command : command[..end]);
     }
 
-    internal static string Answer(int length, string command) => string.Create(CultureInfo.InvariantCulture, $"{length}:{command}");
+    internal static string Answer(int length, string command) =>
+        string.Create(CultureInfo.InvariantCulture, $"{length}:{command}");
 
     public async ValueTask ApplyAsync(CommandBatch batch)
     {
@@ -73,7 +75,8 @@ internal class ListMachine(CommandHistory history, string node, Func<Task> pause
             int position = _applied.Count;
             history.Require(
                 position < history.Length && history.CommandAt(position) == line,
-                $"a snapshot is a state that was: {node} restores {line} at {position}, and {(position < history.Length ? history.CommandAt(position) : "nothing")} was applied there");
+                $"a snapshot is a state that was: {node} restores {line} at {position}, and {(position < history.Length ? history.CommandAt(position) : "nothing")} was applied there"
+            );
             _applied.Add(line);
         }
     }
@@ -89,8 +92,6 @@ internal class ListMachine(CommandHistory history, string node, Func<Task> pause
             }
         }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

@@ -15,4 +15,5 @@ internal sealed record MultiStepClient(
     Func<ReadOnlyMemory<byte>, ReadConsistency, Task<(QueryResult Result, int Length)>> AskAsync,
     Func<ReadOnlyMemory<byte>, Action<string>, Task<WriteResult>> WriteAsync,
     Func<TimeSpan, Task> PauseAsync,
-    Action<string> Mark);
+    Action<string> Mark
+);

@@ -11,7 +11,10 @@ namespace Graft.Simulation.Nodes;
 /// <see cref="ValidateAsync"/> checks whether that one was correct.
 /// </remarks>
 internal sealed class Subject(
-    Func<SimulatedMachineContext, IStateMachine> machine, Func<SeededRandom, ReadOnlyMemory<byte>> command, Func<SeededRandom, ReadOnlyMemory<byte>> query)
+    Func<SimulatedMachineContext, IStateMachine> machine,
+    Func<SeededRandom, ReadOnlyMemory<byte>> command,
+    Func<SeededRandom, ReadOnlyMemory<byte>> query
+)
 {
     private const byte Mark = (byte)'\n';
     private const int ShownMax = 60;
@@ -73,8 +76,11 @@ internal sealed class Subject(
     /// Validates the results that those clients received, given all commands with their responses in order, and a
     /// lookup of a command's position by name. Returns a description of the problem, or null.
     /// </summary>
-    internal Func<IReadOnlyList<(ReadOnlyMemory<byte> Command, ReadOnlyMemory<byte> Answer)>, Func<string, int?>, string?>?
-        Validate { get; init; }
+    internal Func<
+        IReadOnlyList<(ReadOnlyMemory<byte> Command, ReadOnlyMemory<byte> Answer)>,
+        Func<string, int?>,
+        string?
+    >? Validate { get; init; }
 
     /// <summary>The nodes whose state is corrupt and has not been replaced yet.</summary>
     internal HashSet<string> CorruptNodes { get; } = new(StringComparer.Ordinal);
@@ -87,7 +93,14 @@ internal sealed class Subject(
     /// </summary>
     internal Dictionary<string, LogIndex> Promised { get; } = new(StringComparer.Ordinal);
 
-    internal TestedMachine Make(CommandHistory history, string node, ListMachine list, IDisk disk, TimeProvider time, bool isWitness)
+    internal TestedMachine Make(
+        CommandHistory history,
+        string node,
+        ListMachine list,
+        IDisk disk,
+        TimeProvider time,
+        bool isWitness
+    )
     {
         IStateMachine made = machine(new SimulatedMachineContext(new DiskFolder(disk, "state"), time));
         return made is IDiskStateMachine lasting
@@ -98,20 +111,26 @@ internal sealed class Subject(
     internal ReadOnlyMemory<byte> DrawCommand(SeededRandom random)
     {
         ReadOnlyMemory<byte> drawn = command(random);
-        return drawn.Length <= MachineSimulation.CommandBytesMax ? drawn : throw new InvalidOperationException(
-            $"A command of {drawn.Length} bytes was drawn; a simulated cluster takes up to {MachineSimulation.CommandBytesMax}. Draw shorter ones.");
+        return drawn.Length <= MachineSimulation.CommandBytesMax
+            ? drawn
+            : throw new InvalidOperationException(
+                $"A command of {drawn.Length} bytes was drawn; a simulated cluster takes up to {MachineSimulation.CommandBytesMax}. Draw shorter ones."
+            );
     }
 
     internal ReadOnlyMemory<byte> DrawQuery(SeededRandom random) => query(random);
 
     /// <summary>Prefixes a command with the name under which the simulation tracks it.</summary>
-    internal static ReadOnlyMemory<byte> Name(string name, ReadOnlyMemory<byte> command) => (byte[])[.. Encoding.UTF8.GetBytes(name), (byte)' ', .. command.Span];
+    internal static ReadOnlyMemory<byte> Name(string name, ReadOnlyMemory<byte> command) =>
+        (byte[])[.. Encoding.UTF8.GetBytes(name), (byte)' ', .. command.Span];
 
     /// <summary>Strips the simulation's name prefix from a command.</summary>
-    internal static ReadOnlyMemory<byte> CommandIn(ReadOnlyMemory<byte> named) => named[(named.Span.IndexOf((byte)' ') + 1)..];
+    internal static ReadOnlyMemory<byte> CommandIn(ReadOnlyMemory<byte> named) =>
+        named[(named.Span.IndexOf((byte)' ') + 1)..];
 
     /// <summary>Concatenates the list machine's response and the tested machine's response.</summary>
-    internal static ReadOnlyMemory<byte> Join(ReadOnlyMemory<byte> own, ReadOnlyMemory<byte> answer) => (byte[])[.. own.Span, Mark, .. answer.Span];
+    internal static ReadOnlyMemory<byte> Join(ReadOnlyMemory<byte> own, ReadOnlyMemory<byte> answer) =>
+        (byte[])[.. own.Span, Mark, .. answer.Span];
 
     internal static (ReadOnlyMemory<byte> Own, ReadOnlyMemory<byte> Answer) Part(ReadOnlyMemory<byte> joined)
     {
@@ -122,7 +141,14 @@ internal sealed class Subject(
     /// <summary>
     /// Records that a replica executed a command, and compares its response with the first replica's.
     /// </summary>
-    internal void RecordApplied(CommandHistory history, string node, int position, ReadOnlyMemory<byte> done, in AppliedAt at, ReadOnlyMemory<byte> answer)
+    internal void RecordApplied(
+        CommandHistory history,
+        string node,
+        int position,
+        ReadOnlyMemory<byte> done,
+        in AppliedAt at,
+        ReadOnlyMemory<byte> answer
+    )
     {
         if (position == _applied.Count)
         {
@@ -139,7 +165,8 @@ internal sealed class Subject(
         Compare(history, "a caller is answered", _applied[position].Answer, answer, _applied[position].Command);
 
     /// <summary>Records the response to a query that was served after <c>length</c> commands.</summary>
-    internal void RecordQuery(int length, ReadOnlyMemory<byte> asked, ReadOnlyMemory<byte> answer) => _asked.Add((length, asked, Essence(answer)));
+    internal void RecordQuery(int length, ReadOnlyMemory<byte> asked, ReadOnlyMemory<byte> answer) =>
+        _asked.Add((length, asked, Essence(answer)));
 
     internal bool ComparesAt(int length) => CompareEvery > 0 && length % CompareEvery == 0;
 
@@ -148,7 +175,10 @@ internal sealed class Subject(
     {
         if (!_states.TryAdd(length, (node, digest)) && _states[length].Digest != digest)
         {
-            history.Require(false, $"the same commands bring the same state: behind {length}, {node} has {digest:x}, and {_states[length]}");
+            history.Require(
+                false,
+                $"the same commands bring the same state: behind {length}, {node} has {digest:x}, and {_states[length]}"
+            );
         }
     }
 
@@ -178,7 +208,10 @@ internal sealed class Subject(
     /// <summary>Replays all commands in order on a fresh machine, one at a time, and compares the results.</summary>
     internal async Task ValidateAsync(CommandHistory history, TimeProvider time)
     {
-        string? verdict = Validate?.Invoke(_applied.ConvertAll(static row => (row.Command, row.Answer)), history.PositionOf);
+        string? verdict = Validate?.Invoke(
+            _applied.ConvertAll(static row => (row.Command, row.Answer)),
+            history.PositionOf
+        );
         history.Require(verdict is null, verdict ?? "");
         IStateMachine model = machine(new SimulatedMachineContext(new MemoryDisk(), time));
         await using var end = new MachineEnd(model);
@@ -188,7 +221,9 @@ internal sealed class Subject(
             await lasting.OpenAsync(new MachineContext(new ClusterId(1), new NodeId(1), GraftNode.DefaultGroup));
         }
 
-        ILookup<int, (int Length, ReadOnlyMemory<byte> Query, ReadOnlyMemory<byte> Answer)> asked = _asked.ToLookup(static each => each.Length);
+        ILookup<int, (int Length, ReadOnlyMemory<byte> Query, ReadOnlyMemory<byte> Answer)> asked = _asked.ToLookup(
+            static each => each.Length
+        );
         HashSet<int> needed = [.. _states.Keys, .. _maybeAhead.SelectMany(static s => (int[])[s.Length, s.Length + 1])];
         var modelDigests = new Dictionary<int, UInt128>();
         for (int length = 0; length <= _applied.Count; length++)
@@ -201,7 +236,9 @@ internal sealed class Subject(
                 await model.ApplyAsync(batch);
                 if (lasting is not null)
                 {
-                    await lasting.CommitAsync(new StateCommit(new EntryId(new Term(1), at.Index), [], ReplacesRows: false));
+                    await lasting.CommitAsync(
+                        new StateCommit(new EntryId(new Term(1), at.Index), [], ReplacesRows: false)
+                    );
                 }
 
                 Compare(history, $"command {length} was answered", batch.AnswerAt(0), answer, done);
@@ -226,15 +263,25 @@ internal sealed class Subject(
             history.Require(
                 digest == modelDigests[length]
                     || (modelDigests.TryGetValue(length + 1, out UInt128 next) && digest == next),
-                $"a recovered state is that before or after the next command: {node} has {digest:x} after {length}");
+                $"a recovered state is that before or after the next command: {node} has {digest:x} after {length}"
+            );
         }
     }
 
-    private void Compare(CommandHistory history, string what, ReadOnlyMemory<byte> expected, ReadOnlyMemory<byte> came, ReadOnlyMemory<byte> asked)
+    private void Compare(
+        CommandHistory history,
+        string what,
+        ReadOnlyMemory<byte> expected,
+        ReadOnlyMemory<byte> came,
+        ReadOnlyMemory<byte> asked
+    )
     {
         if (!expected.Span.SequenceEqual(came.Span))
         {
-            history.Require(false, $"the same commands bring the same answers: {what} '{ShowAnswer(came)}', and elsewhere '{ShowAnswer(expected)}' (to '{ShowAsked(asked)}')");
+            history.Require(
+                false,
+                $"the same commands bring the same answers: {what} '{ShowAnswer(came)}', and elsewhere '{ShowAnswer(expected)}' (to '{ShowAsked(asked)}')"
+            );
         }
     }
 

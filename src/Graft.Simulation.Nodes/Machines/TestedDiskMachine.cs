@@ -6,8 +6,13 @@ namespace Graft.Simulation.Nodes;
 /// A replica of a <see cref="Subject"/> that keeps its state on disk and resumes from it after a crash.
 /// </summary>
 /// <remarks>The accompanying list is not stored. Its length is derived from the last entry in the state.</remarks>
-internal sealed class TestedDiskMachine(Subject subject, CommandHistory history, string node, ListMachine list, IDiskStateMachine machine)
-    : TestedMachine(subject, history, node, list, machine), IDiskStateMachine, IDigest
+internal sealed class TestedDiskMachine(
+    Subject subject,
+    CommandHistory history,
+    string node,
+    ListMachine list,
+    IDiskStateMachine machine
+) : TestedMachine(subject, history, node, list, machine), IDiskStateMachine, IDigest
 {
     // Tracked because they are never disposed if the process dies.
     private readonly List<IDisposable> _lent = [];
@@ -33,7 +38,10 @@ internal sealed class TestedDiskMachine(Subject subject, CommandHistory history,
         IReadOnlyList<StateRow> rows = await machine.OpenAsync(context);
         RecordIntact(rows.Count == 0);
         LogIndex promised = Subject.Promised.GetValueOrDefault(Node);
-        History.Require(machine.Durable >= promised, $"what a state machine called durable survives: {Node} has its state of {machine.Durable}, and promised {promised}");
+        History.Require(
+            machine.Durable >= promised,
+            $"what a state machine called durable survives: {Node} has its state of {machine.Durable}, and promised {promised}"
+        );
         Subject.Promised[Node] = machine.Durable;
         _committed = History.LengthAt(machine.Durable);
         _recovered = _committed;
@@ -71,7 +79,10 @@ internal sealed class TestedDiskMachine(Subject subject, CommandHistory history,
     public bool StandsAlone(ReadOnlyMemory<byte> command) => machine.StandsAlone(Subject.CommandIn(command));
 
     // Capture the length before any await. It excludes uncommitted commands.
-    public override async ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation)
+    public override async ValueTask<ReadOnlyMemory<byte>> QueryAsync(
+        ReadOnlyMemory<byte> query,
+        CancellationToken cancellation
+    )
     {
         int length = _committed;
         return Subject.Join(List.Describe(length), await machine.QueryAsync(query, cancellation));
@@ -103,7 +114,10 @@ internal sealed class TestedDiskMachine(Subject subject, CommandHistory history,
     internal void Drop()
     {
         _lent.ForEach(static lent => lent.Dispose());
-        History.Require(DisposeAsync().AsTask().IsCompletedSuccessfully, "a state machine waits for nothing that is outside of its process");
+        History.Require(
+            DisposeAsync().AsTask().IsCompletedSuccessfully,
+            "a state machine waits for nothing that is outside of its process"
+        );
     }
 
     private T Lend<T>(T lent)
@@ -117,7 +131,8 @@ internal sealed class TestedDiskMachine(Subject subject, CommandHistory history,
     {
         try
         {
-            using IStateDigest? digest = !IsWitness && machine is IDigest machines ? await machines.BeginDigestAsync() : null;
+            using IStateDigest? digest =
+                !IsWitness && machine is IDigest machines ? await machines.BeginDigestAsync() : null;
             if (digest is not null && _committed == _recovered)
             {
                 Subject.RecordRecovered(History, Node, _committed, await digest.ComputeAsync(CancellationToken.None));
@@ -131,8 +146,7 @@ internal sealed class TestedDiskMachine(Subject subject, CommandHistory history,
 #pragma warning disable CA1031
         catch (Exception) when (Subject.CorruptNodes.Contains(Node))
 #pragma warning restore CA1031
-        {
-        }
+        { }
     }
 
     private void RecordIntact(bool isNew)

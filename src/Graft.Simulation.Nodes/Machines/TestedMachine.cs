@@ -3,7 +3,13 @@ using System.Buffers.Binary;
 namespace Graft.Simulation.Nodes;
 
 /// <summary>One replica of a <see cref="Subject"/>, paired with the simulation's own list machine.</summary>
-internal class TestedMachine(Subject subject, CommandHistory history, string node, ListMachine list, IStateMachine machine) : IStateMachine, IAsyncDisposable
+internal class TestedMachine(
+    Subject subject,
+    CommandHistory history,
+    string node,
+    ListMachine list,
+    IStateMachine machine
+) : IStateMachine, IAsyncDisposable
 {
     private protected Subject Subject => subject;
 
@@ -32,10 +38,13 @@ internal class TestedMachine(Subject subject, CommandHistory history, string nod
         }
     }
 
-    public virtual async ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
-        Subject.Join(await list.QueryAsync(default, cancellation), await machine.QueryAsync(query, cancellation));
+    public virtual async ValueTask<ReadOnlyMemory<byte>> QueryAsync(
+        ReadOnlyMemory<byte> query,
+        CancellationToken cancellation
+    ) => Subject.Join(await list.QueryAsync(default, cancellation), await machine.QueryAsync(query, cancellation));
 
-    public virtual async ValueTask<IStateImage> CaptureAsync() => new Image(await list.CaptureAsync(), await machine.CaptureAsync());
+    public virtual async ValueTask<IStateImage> CaptureAsync() =>
+        new Image(await list.CaptureAsync(), await machine.CaptureAsync());
 
     public async ValueTask RestoreAsync(Stream image)
     {

@@ -6,24 +6,31 @@ namespace Graft.Simulation.Nodes;
 /// <summary>Adapts a typed state machine to the byte-level interface, and adds query support.</summary>
 [RequiresUnreferencedCode("JSON by reflection.")]
 [RequiresDynamicCode("JSON by reflection.")]
-internal sealed class TypedMachine<TMachine, TCommand, TResult>(TMachine machine, Func<TMachine, object?> read) : IStateMachine
+internal sealed class TypedMachine<TMachine, TCommand, TResult>(TMachine machine, Func<TMachine, object?> read)
+    : IStateMachine
     where TMachine : IStateMachine<TCommand, TResult>
 {
-    internal static byte[] Encode(TCommand command) => JsonSerializer.SerializeToUtf8Bytes(command, JsonSerializerOptions.Web);
+    internal static byte[] Encode(TCommand command) =>
+        JsonSerializer.SerializeToUtf8Bytes(command, JsonSerializerOptions.Web);
 
     public ValueTask ApplyAsync(CommandBatch batch)
     {
         for (int i = 0; i < batch.Count; i++)
         {
             TCommand command = JsonSerializer.Deserialize<TCommand>(batch[i].Span, JsonSerializerOptions.Web)!;
-            batch.Answer(i, JsonSerializer.SerializeToUtf8Bytes(machine.Apply(command, batch.At(i)), JsonSerializerOptions.Web));
+            batch.Answer(
+                i,
+                JsonSerializer.SerializeToUtf8Bytes(machine.Apply(command, batch.At(i)), JsonSerializerOptions.Web)
+            );
         }
 
         return default;
     }
 
     public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
-        ValueTask.FromResult<ReadOnlyMemory<byte>>(JsonSerializer.SerializeToUtf8Bytes(read(machine), JsonSerializerOptions.Web));
+        ValueTask.FromResult<ReadOnlyMemory<byte>>(
+            JsonSerializer.SerializeToUtf8Bytes(read(machine), JsonSerializerOptions.Web)
+        );
 
     public ValueTask<IStateImage> CaptureAsync()
     {
@@ -40,10 +47,9 @@ internal sealed class TypedMachine<TMachine, TCommand, TResult>(TMachine machine
 
     private sealed class SavedImage(byte[] saved) : IStateImage
     {
-        public ValueTask WriteAsync(Stream image, CancellationToken cancellation) => image.WriteAsync(saved, cancellation);
+        public ValueTask WriteAsync(Stream image, CancellationToken cancellation) =>
+            image.WriteAsync(saved, cancellation);
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

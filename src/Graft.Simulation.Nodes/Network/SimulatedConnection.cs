@@ -4,7 +4,12 @@ using Graft.Network;
 namespace Graft.Simulation.Nodes;
 
 /// <summary>One end of a <see cref="SimulatedCable"/>.</summary>
-internal sealed class SimulatedConnection(SimulatedCable cable, SimulatedHalfConnection incoming, SimulatedHalfConnection outgoing, string remoteName) : IConnection
+internal sealed class SimulatedConnection(
+    SimulatedCable cable,
+    SimulatedHalfConnection incoming,
+    SimulatedHalfConnection outgoing,
+    string remoteName
+) : IConnection
 {
     public PipeReader Input => incoming.Reader;
 

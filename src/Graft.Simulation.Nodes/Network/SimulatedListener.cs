@@ -12,7 +12,10 @@ internal sealed class SimulatedListener(SimulatedNetwork network, NodeAddress ad
 
     public async ValueTask<IConnection?> AcceptAsync(CancellationToken cancellation)
     {
-        using CancellationTokenRegistration registration = cancellation.UnsafeRegister(static listener => ((SimulatedListener)listener!).Wake(), this);
+        using CancellationTokenRegistration registration = cancellation.UnsafeRegister(
+            static listener => ((SimulatedListener)listener!).Wake(),
+            this
+        );
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();

@@ -78,7 +78,9 @@ internal sealed class SimulatedNetwork(WorldLoop loop, SeededRandom random, Simu
             _dark.Add(host);
         }
 
-        foreach (SimulatedListener listener in _listeners.Values.Where(listener => listener.Address.Host == host).ToArray())
+        foreach (
+            SimulatedListener listener in _listeners.Values.Where(listener => listener.Address.Host == host).ToArray()
+        )
         {
             listener.Close();
         }
@@ -104,7 +106,9 @@ internal sealed class SimulatedNetwork(WorldLoop loop, SeededRandom random, Simu
 
     /// <summary>Whether data sent in this direction now would be delivered normally.</summary>
     internal bool IsOpen(string from, string target) =>
-        !_cuts.Contains((from, target)) && _clogs.GetValueOrDefault((from, target)) <= loop.Now && !_dark.Contains(target);
+        !_cuts.Contains((from, target))
+        && _clogs.GetValueOrDefault((from, target)) <= loop.Now
+        && !_dark.Contains(target);
 
     /// <summary>Waits for the transit time between two hosts, including any time for which the link is cut.</summary>
     internal async Task TravelAsync(string from, string target, CancellationToken cancellation)
@@ -136,7 +140,9 @@ internal sealed class SimulatedNetwork(WorldLoop loop, SeededRandom random, Simu
     internal SimulatedListener Listen(NodeAddress address)
     {
         var listener = new SimulatedListener(this, address);
-        return _listeners.TryAdd(address.ToString(), listener) ? listener : throw new IOException($"{address} is in use.");
+        return _listeners.TryAdd(address.ToString(), listener)
+            ? listener
+            : throw new IOException($"{address} is in use.");
     }
 
     internal void Remove(SimulatedListener listener) => _listeners.Remove(listener.Address.ToString());

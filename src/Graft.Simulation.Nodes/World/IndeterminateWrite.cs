@@ -6,7 +6,13 @@ namespace Graft.Simulation.Nodes;
 /// <param name="write">The write's ID.</param>
 /// <param name="client">The client that made the write, or null if it was made on a node.</param>
 /// <param name="resolve">Queries the outcome through that client.</param>
-internal sealed class IndeterminateWrite(string command, int floor, WriteId write, SimulatedProcess? client, Func<WriteId, TimeSpan, Task<WriteResult>>? resolve)
+internal sealed class IndeterminateWrite(
+    string command,
+    int floor,
+    WriteId write,
+    SimulatedProcess? client,
+    Func<WriteId, TimeSpan, Task<WriteResult>>? resolve
+)
 {
     internal string Command => command;
 

@@ -82,14 +82,19 @@ public sealed class MachineSimulation
     [RequiresUnreferencedCode("JSON by reflection. Where code is trimmed, use the constructor.")]
     [RequiresDynamicCode("JSON by reflection. Where code is compiled ahead of time, use the constructor.")]
     public static MachineSimulation Of<TMachine, TCommand, TResult>(
-        Func<TMachine> machine, Func<SeededRandom, TCommand> command, Func<TMachine, object?> read)
+        Func<TMachine> machine,
+        Func<SeededRandom, TCommand> command,
+        Func<TMachine, object?> read
+    )
         where TMachine : IStateMachine<TCommand, TResult>
     {
         ArgumentNullException.ThrowIfNull(machine);
         ArgumentNullException.ThrowIfNull(command);
         ArgumentNullException.ThrowIfNull(read);
         return new MachineSimulation(
-            () => new TypedMachine<TMachine, TCommand, TResult>(machine(), read), random => TypedMachine<TMachine, TCommand, TResult>.Encode(command(random)));
+            () => new TypedMachine<TMachine, TCommand, TResult>(machine(), read),
+            random => TypedMachine<TMachine, TCommand, TResult>.Encode(command(random))
+        );
     }
 
     /// <summary>Runs consecutive seeds, stopping at the first failure.</summary>
@@ -107,7 +112,17 @@ public sealed class MachineSimulation
         for (ulong seed = from; seed - from < (ulong)seeds && report.IsLinearizable; seed = unchecked(seed + 1))
         {
             var subject = new Subject(_ => _machine(), _command, Query);
-            report = report.With(NodeWorld.Run(seed, new NodeRunSettings { Seconds = Seconds, Trace = Trace, Subject = subject }));
+            report = report.With(
+                NodeWorld.Run(
+                    seed,
+                    new NodeRunSettings
+                    {
+                        Seconds = Seconds,
+                        Trace = Trace,
+                        Subject = subject,
+                    }
+                )
+            );
         }
 
         return report;

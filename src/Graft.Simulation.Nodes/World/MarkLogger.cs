@@ -12,7 +12,13 @@ internal sealed class MarkLogger(Action<string> count, Action<string>? trace) : 
 
     public bool IsEnabled(LogLevel logLevel) => true;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    )
     {
         count(eventId.Name ?? "");
         trace?.Invoke(formatter(state, exception));

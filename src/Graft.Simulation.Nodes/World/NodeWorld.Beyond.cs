@@ -13,7 +13,13 @@ public sealed partial class NodeWorld
     /// </summary>
     private async Task<bool> PlayBeyondAsync()
     {
-        if (!_settings.HasLosses || _settings.Subject is not null || !_losses.Chance(200) || Leading is not { Running: { } running } leader || running.Group().Members.IncomingVoters.Length < 3)
+        if (
+            !_settings.HasLosses
+            || _settings.Subject is not null
+            || !_losses.Chance(200)
+            || Leading is not { Running: { } running } leader
+            || running.Group().Members.IncomingVoters.Length < 3
+        )
         {
             return false;
         }
@@ -63,13 +69,31 @@ public sealed partial class NodeWorld
         var timeout = TimeSpan.FromSeconds(5);
         for (int writes = _losses.Next(1, 4); writes > 0; writes--)
         {
-            next.Process!.Start(() => WriteAsync(
-                next.Process, timeout, async command => await running.Group().WriteAsync(Fill(command, _losses), new WriteOptions { Timeout = timeout }, CancellationToken.None), null, _losses));
+            next.Process!.Start(() =>
+                WriteAsync(
+                    next.Process,
+                    timeout,
+                    async command =>
+                        await running
+                            .Group()
+                            .WriteAsync(
+                                Fill(command, _losses),
+                                new WriteOptions { Timeout = timeout },
+                                CancellationToken.None
+                            ),
+                    null,
+                    _losses
+                )
+            );
         }
 
         await DelayAsync(Around(_losses, TimeSpan.FromSeconds(1)));
         GoDown(next, isPowerLost: true);
-        foreach (SimulatedNode node in Members.Where(node => node != sleeper && node != next && _losses.Chance(800)).ToArray())
+        foreach (
+            SimulatedNode node in Members
+                .Where(node => node != sleeper && node != next && _losses.Chance(800))
+                .ToArray()
+        )
         {
             LoseLog(node);
         }

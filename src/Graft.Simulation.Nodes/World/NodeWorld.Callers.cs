@@ -49,9 +49,19 @@ public sealed partial class NodeWorld
 
     private (GraftClient Client, SimulatedProcess Process) AddClient(ImmutableArray<NodeAddress> seeds)
     {
-        var process = new SimulatedProcess(_loop, ClientName(_callers.Clients.Count), (long)_seeds.NextBelow(1UL << 50), DrawDrift());
+        var process = new SimulatedProcess(
+            _loop,
+            ClientName(_callers.Clients.Count),
+            (long)_seeds.NextBelow(1UL << 50),
+            DrawDrift()
+        );
         var options = new ClientOptions { Seeds = seeds, SessionLifetime = _options.SessionLifetime };
-        var seams = new ClientSeams { Network = _network.At(process.Name), Time = process.Time, Seed = _seeds.NextUInt64() };
+        var seams = new ClientSeams
+        {
+            Network = _network.At(process.Name),
+            Time = process.Time,
+            Seed = _seeds.NextUInt64(),
+        };
         _callers.Clients.Add((new GraftClient(options, seams), process));
         return _callers.Clients[^1];
     }
@@ -62,7 +72,11 @@ public sealed partial class NodeWorld
         {
             // Occasionally stay idle for longer than the session lifetime.
             bool isQuiet = _options.SessionLifetime < TimeSpan.FromMinutes(1) && random.Chance(5);
-            await Task.Delay(isQuiet ? random.Next(TimeSpan.Zero, _options.SessionLifetime * 2) : Around(random, _options.CallPause), process.Time, CancellationToken.None);
+            await Task.Delay(
+                isQuiet ? random.Next(TimeSpan.Zero, _options.SessionLifetime * 2) : Around(random, _options.CallPause),
+                process.Time,
+                CancellationToken.None
+            );
             if (_callers.AreDone || _callers.CountOpen(process) >= _options.OutstandingMax)
             {
                 continue;
@@ -71,31 +85,45 @@ public sealed partial class NodeWorld
             if (_settings.Subject?.Converse is not null && random.Chance(DialogueShare))
             {
                 SeededRandom its = random.Fork();
-                process.Start(() => ConverseAsync(
-                    process,
-                    its,
-                    async (query, consistency, patience) =>
-                        await client.QueryAsync(query, consistency, patience, CancellationToken.None),
-                    async (command, patience) => await client.WriteAsync(command, patience, CancellationToken.None),
-                    async (write, patience) => await client.ResolveAsync(write, patience, CancellationToken.None)));
+                process.Start(() =>
+                    ConverseAsync(
+                        process,
+                        its,
+                        async (query, consistency, patience) =>
+                            await client.QueryAsync(query, consistency, patience, CancellationToken.None),
+                        async (command, patience) => await client.WriteAsync(command, patience, CancellationToken.None),
+                        async (write, patience) => await client.ResolveAsync(write, patience, CancellationToken.None)
+                    )
+                );
                 continue;
             }
 
-            TimeSpan timeout = random.Next(TimeSpan.FromMilliseconds(5), random.Chance(500) ? TimeSpan.FromMilliseconds(400) : TimeSpan.FromSeconds(8));
+            TimeSpan timeout = random.Next(
+                TimeSpan.FromMilliseconds(5),
+                random.Chance(500) ? TimeSpan.FromMilliseconds(400) : TimeSpan.FromSeconds(8)
+            );
             int drawn = random.Next(0, 99);
             if (drawn < 60)
             {
-                process.Start(() => WriteAsync(
-                    process,
-                    timeout,
-                    async command => await client.WriteAsync(Fill(command, random), timeout, CancellationToken.None),
-                    async (write, patience) => await client.ResolveAsync(write, patience, CancellationToken.None),
-                    random));
+                process.Start(() =>
+                    WriteAsync(
+                        process,
+                        timeout,
+                        async command =>
+                            await client.WriteAsync(Fill(command, random), timeout, CancellationToken.None),
+                        async (write, patience) => await client.ResolveAsync(write, patience, CancellationToken.None),
+                        random
+                    )
+                );
             }
             else
             {
                 ReadConsistency consistency = DrawConsistency(random);
-                process.Start(() => ReadAsync(process, timeout, consistency, random, async query => await client.QueryAsync(query, consistency, timeout, CancellationToken.None)));
+                process.Start(() =>
+                    ReadAsync(process, timeout, consistency, random, async query =>
+                        await client.QueryAsync(query, consistency, timeout, CancellationToken.None)
+                    )
+                );
             }
         }
     }
@@ -108,36 +136,57 @@ public sealed partial class NodeWorld
         {
             await DelayAsync(Around(random, _options.CallPause));
             SimulatedNode node = _nodes[random.Next(0, _nodes.Count - 1)];
-            if (_callers.AreDone || node.Running is not { } running
-                || _callers.CountOpen(node.Process!) >= _options.OutstandingMax)
+            if (
+                _callers.AreDone
+                || node.Running is not { } running
+                || _callers.CountOpen(node.Process!) >= _options.OutstandingMax
+            )
             {
                 continue;
             }
 
             SimulatedProcess process = node.Process!;
-            TimeSpan timeout = random.Next(TimeSpan.FromMilliseconds(5), random.Chance(500) ? TimeSpan.FromMilliseconds(400) : TimeSpan.FromSeconds(8));
+            TimeSpan timeout = random.Next(
+                TimeSpan.FromMilliseconds(5),
+                random.Chance(500) ? TimeSpan.FromMilliseconds(400) : TimeSpan.FromSeconds(8)
+            );
             SeededRandom own = random.Fork();
             if (_settings.Subject?.Converse is not null && random.Chance(DialogueShare))
             {
-                process.Start(() => ConverseAsync(
-                    process,
-                    own,
-                    async (query, consistency, patience) =>
-                        await running.Group().QueryAsync(query, consistency, patience, CancellationToken.None),
-                    async (command, patience) => await running.Group().WriteAsync(
-                        command, new WriteOptions { Timeout = patience }, CancellationToken.None),
-                    resolve: null));
+                process.Start(() =>
+                    ConverseAsync(
+                        process,
+                        own,
+                        async (query, consistency, patience) =>
+                            await running.Group().QueryAsync(query, consistency, patience, CancellationToken.None),
+                        async (command, patience) =>
+                            await running
+                                .Group()
+                                .WriteAsync(command, new WriteOptions { Timeout = patience }, CancellationToken.None),
+                        resolve: null
+                    )
+                );
                 continue;
             }
 
             if (random.Chance(500))
             {
-                process.Start(() => WriteAsync(
-                    process,
-                    timeout,
-                    async command => await running.Group().WriteAsync(Fill(command, own), new WriteOptions { Timeout = timeout }, CancellationToken.None),
-                    null,
-                    own));
+                process.Start(() =>
+                    WriteAsync(
+                        process,
+                        timeout,
+                        async command =>
+                            await running
+                                .Group()
+                                .WriteAsync(
+                                    Fill(command, own),
+                                    new WriteOptions { Timeout = timeout },
+                                    CancellationToken.None
+                                ),
+                        null,
+                        own
+                    )
+                );
             }
             else
             {
@@ -145,9 +194,15 @@ public sealed partial class NodeWorld
                 process.Start(async () =>
                 {
                     // A client that watches a value repeats the read as soon as it completes.
-                    for (int i = 0; i < (consistency.Kind == ReadConsistencyKind.Bounded ? 4 : 1) && !_callers.AreDone; i++)
+                    for (
+                        int i = 0;
+                        i < (consistency.Kind == ReadConsistencyKind.Bounded ? 4 : 1) && !_callers.AreDone;
+                        i++
+                    )
                     {
-                        await ReadAsync(process, timeout, consistency, own, async query => await running.Group().QueryAsync(query, consistency, timeout, CancellationToken.None));
+                        await ReadAsync(process, timeout, consistency, own, async query =>
+                            await running.Group().QueryAsync(query, consistency, timeout, CancellationToken.None)
+                        );
                     }
                 });
             }
@@ -162,14 +217,23 @@ public sealed partial class NodeWorld
         while (!_callers.AreDone)
         {
             await DelayAsync(random.Next(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(6)));
-            if (_nodes.Find(node => node.Process != last && node.Running is { } running && running.Group().IsLeader) is { Node: { } leader, Process: { } process })
+            if (
+                _nodes.Find(node => node.Process != last && node.Running is { } running && running.Group().IsLeader) is
+                { Node: { } leader, Process: { } process }
+            )
             {
                 last = process;
                 var timeout = TimeSpan.FromSeconds(2);
-                foreach (ReadConsistency consistency in (ReadConsistency[])[ReadConsistency.Lease, ReadConsistency.Linearizable])
+                foreach (
+                    ReadConsistency consistency in (ReadConsistency[])
+                        [ReadConsistency.Lease, ReadConsistency.Linearizable]
+                )
                 {
-                    process.Start(() => ReadAsync(
-                        process, timeout, consistency, random, async query => await leader.Group().QueryAsync(query, consistency, timeout, CancellationToken.None)));
+                    process.Start(() =>
+                        ReadAsync(process, timeout, consistency, random, async query =>
+                            await leader.Group().QueryAsync(query, consistency, timeout, CancellationToken.None)
+                        )
+                    );
                 }
             }
         }
@@ -182,29 +246,35 @@ public sealed partial class NodeWorld
             return Subject.Name(command, subject.DrawCommand(random));
         }
 
-        byte[] filled = new byte[Math.Min(_options.CommandBytesMax, command.Length + 1 + random.Next(0, _options.PayloadMax))];
+        byte[] filled = new byte[
+            Math.Min(_options.CommandBytesMax, command.Length + 1 + random.Next(0, _options.PayloadMax))
+        ];
         filled.AsSpan().Fill((byte)' ');
         Encoding.UTF8.GetBytes(command, filled);
         return filled;
     }
 
-    private ReadConsistency DrawConsistency(SeededRandom random) => random.Next(0, 9) switch
-    {
-        < 4 => ReadConsistency.Linearizable,
-        < 6 => ReadConsistency.Lease,
-        // Mostly short bounds, because a node that mistakes stale state for fresh is only wrong by the delay of one
-        // response.
-        6 or 7 => ReadConsistency.Bounded(random.Next(TimeSpan.Zero, TimeSpan.FromSeconds(2)) / (1 << random.Next(0, 8))),
-        8 => ReadConsistency.AtLeast(_history.LastKnown),
-        _ => ReadConsistency.Local,
-    };
+    private ReadConsistency DrawConsistency(SeededRandom random) =>
+        random.Next(0, 9) switch
+        {
+            < 4 => ReadConsistency.Linearizable,
+            < 6 => ReadConsistency.Lease,
+            // Mostly short bounds, because a node that mistakes stale state for fresh is only wrong by the delay of one
+            // response.
+            6 or 7 => ReadConsistency.Bounded(
+                random.Next(TimeSpan.Zero, TimeSpan.FromSeconds(2)) / (1 << random.Next(0, 8))
+            ),
+            8 => ReadConsistency.AtLeast(_history.LastKnown),
+            _ => ReadConsistency.Local,
+        };
 
     private async Task WriteAsync(
         SimulatedProcess process,
         TimeSpan timeout,
         Func<string, Task<WriteResult>> write,
         Func<WriteId, TimeSpan, Task<WriteResult>>? resolve,
-        SeededRandom random)
+        SeededRandom random
+    )
     {
         Call call = Begin(process, "write", timeout);
         string command = $"{process.Name}-{call.Number}";
@@ -224,7 +294,13 @@ public sealed partial class NodeWorld
         catch (UnknownOutcomeException unknown)
         {
             End(call, $"unknown: {unknown.Write} {unknown.Message}");
-            var unsettled = new IndeterminateWrite(command, call.Floor, unknown.Write, process is NodeProcess ? null : process, resolve);
+            var unsettled = new IndeterminateWrite(
+                command,
+                call.Floor,
+                unknown.Write,
+                process is NodeProcess ? null : process,
+                resolve
+            );
             _callers.Unsettled.Add(unsettled);
             if (random.Chance(500))
             {
@@ -253,7 +329,12 @@ public sealed partial class NodeWorld
         try
         {
             WriteResult result = await resolve(unsettled.Write, patience);
-            Acknowledge(unsettled.Command, result.Index, unsettled.Write.Session == 0 ? (ReadOnlyMemory<byte>?)null : result.Answer, unsettled.Floor);
+            Acknowledge(
+                unsettled.Command,
+                result.Index,
+                unsettled.Write.Session == 0 ? (ReadOnlyMemory<byte>?)null : result.Answer,
+                unsettled.Floor
+            );
             _callers.Unsettled.Remove(unsettled);
             Mark(NodeMark.UnknownWasDone);
             End(call, "it was done");
@@ -279,7 +360,9 @@ public sealed partial class NodeWorld
 
     private void Acknowledge(string command, LogIndex index, ReadOnlyMemory<byte>? answer, int floor)
     {
-        (ReadOnlyMemory<byte> Own, ReadOnlyMemory<byte> Subjects)? parts = answer is { } whole ? Subject.Part(whole) : null;
+        (ReadOnlyMemory<byte> Own, ReadOnlyMemory<byte> Subjects)? parts = answer is { } whole
+            ? Subject.Part(whole)
+            : null;
         _history.Acknowledge(command, index, parts?.Own, floor);
         if (_settings.Subject is { } subject && parts is { } told && _history.PositionOf(command) is { } place)
         {
@@ -288,7 +371,12 @@ public sealed partial class NodeWorld
     }
 
     private async Task ReadAsync(
-        SimulatedProcess process, TimeSpan timeout, ReadConsistency consistency, SeededRandom random, Func<ReadOnlyMemory<byte>, Task<QueryResult>> read)
+        SimulatedProcess process,
+        TimeSpan timeout,
+        ReadConsistency consistency,
+        SeededRandom random,
+        Func<ReadOnlyMemory<byte>, Task<QueryResult>> read
+    )
     {
         ReadOnlyMemory<byte> query = _settings.Subject?.DrawQuery(random) ?? default;
         Call call = Begin(process, consistency.ToString(), timeout);
@@ -303,7 +391,12 @@ public sealed partial class NodeWorld
         {
             QueryResult result = await read(query);
             (ReadOnlyMemory<byte> own, ReadOnlyMemory<byte> subjects) = Subject.Part(result.Answer);
-            int length = _history.Read($"{process.Name} {call.Number} {consistency}", own, floor, consistency.Kind is ReadConsistencyKind.Linearizable or ReadConsistencyKind.Lease);
+            int length = _history.Read(
+                $"{process.Name} {call.Number} {consistency}",
+                own,
+                floor,
+                consistency.Kind is ReadConsistencyKind.Linearizable or ReadConsistencyKind.Lease
+            );
             _settings.Subject?.RecordQuery(length, query, subjects);
             End(call, "read");
         }
@@ -315,7 +408,8 @@ public sealed partial class NodeWorld
         {
             End(call, $"not read: {rejected.Message}");
         }
-        catch (QueryFailedException failed) when (_tally.ContainsKey(nameof(NodeFault.DiskError)) || _tally.ContainsKey(nameof(NodeFault.Rot)))
+        catch (QueryFailedException failed)
+            when (_tally.ContainsKey(nameof(NodeFault.DiskError)) || _tally.ContainsKey(nameof(NodeFault.Rot)))
         {
             // The serving node's disk is failing or corrupt. Another node may still succeed.
             End(call, $"not read: {failed.Message}");
@@ -324,7 +418,15 @@ public sealed partial class NodeWorld
 
     private Call Begin(SimulatedProcess process, string what, TimeSpan timeout)
     {
-        var call = new Call(_callers.NextNumber(), what, process, _history.Floor, _loop.Now, _loop.Now + process.Time.InWorld(timeout).Ticks, process.PausedTicks);
+        var call = new Call(
+            _callers.NextNumber(),
+            what,
+            process,
+            _history.Floor,
+            _loop.Now,
+            _loop.Now + process.Time.InWorld(timeout).Ticks,
+            process.PausedTicks
+        );
         _callers.Open.Add(call.Number, call);
         Trace(process.Name, $"{call.Number} {what}, {timeout.TotalMilliseconds} ms");
         return call;
@@ -361,7 +463,15 @@ public sealed partial class NodeWorld
     private void CheckInTime(Call call)
     {
         bool isStopped = call.Process.State != ProcessState.Running;
-        long late = _loop.Now - call.Deadline - (call.Process.PausedTicks - call.PausedBefore) - CallSlack.Ticks - (call.Process.LateMax.Ticks * 20);
-        _history.Require(isStopped || late <= 0, $"every call ends by its deadline: {call.Process.Name} {call.Number} {call.What} of {new TimeSpan(call.Begun)} was due at {new TimeSpan(call.Deadline)}");
+        long late =
+            _loop.Now
+            - call.Deadline
+            - (call.Process.PausedTicks - call.PausedBefore)
+            - CallSlack.Ticks
+            - (call.Process.LateMax.Ticks * 20);
+        _history.Require(
+            isStopped || late <= 0,
+            $"every call ends by its deadline: {call.Process.Name} {call.Number} {call.What} of {new TimeSpan(call.Begun)} was due at {new TimeSpan(call.Deadline)}"
+        );
     }
 }

@@ -31,7 +31,8 @@ public sealed partial class NodeWorld
     /// <summary>Whether any of the nodes that the clients were configured with remains.</summary>
     private bool IsAnySeedLeft => Members.Any(node => _callers.Seeds.Contains(node.Address));
 
-    private bool HaveConverged() => Members.All(node => node.Kind == MemberKind.Witness || node.Machine?.Length == _history.Length);
+    private bool HaveConverged() =>
+        Members.All(node => node.Kind == MemberKind.Witness || node.Machine?.Length == _history.Length);
 
     /// <summary>
     /// Resolves all writes with an unknown outcome. That is impossible if the session has expired or the log was
@@ -45,7 +46,8 @@ public sealed partial class NodeWorld
             {
                 // A client that knows no remaining node can't query. Any node can resolve the write from its ID.
                 SimulatedProcess? client = i > 0 && !IsAnySeedLeft ? null : unsettled.Client;
-                SimulatedProcess process = client ?? Members.First(static node => node.Kind != MemberKind.Witness).Process!;
+                SimulatedProcess process = client
+                    ?? Members.First(static node => node.Kind != MemberKind.Witness).Process!;
                 process.Start(() => SettleAsync(process, unsettled, TimeSpan.FromSeconds(10)));
             }
 
@@ -56,7 +58,10 @@ public sealed partial class NodeWorld
         foreach (IndeterminateWrite unsettled in _callers.Unsettled)
         {
             bool canBeLost = unsettled.Write.Session == 0 || _options.SessionLifetime < TimeSpan.FromMinutes(1);
-            _history.Require(canBeLost, $"an unknown outcome can be settled: {unsettled.Command} ({unsettled.Write}) got {unsettled.LastAnswer}");
+            _history.Require(
+                canBeLost,
+                $"an unknown outcome can be settled: {unsettled.Command} ({unsettled.Write}) got {unsettled.LastAnswer}"
+            );
         }
     }
 
@@ -69,7 +74,9 @@ public sealed partial class NodeWorld
             {
                 // All nodes that the client knew are gone, and it may not have reached them while they knew their
                 // successors. Reconfigure it, as an operator would.
-                (GraftClient told, SimulatedProcess again) = AddClient([.. Members.Select(static node => node.Address)]);
+                (GraftClient told, SimulatedProcess again) = AddClient([
+                    .. Members.Select(static node => node.Address),
+                ]);
                 isDone = await WriteLastAsync(told, again);
             }
 
@@ -81,12 +88,15 @@ public sealed partial class NodeWorld
     {
         long before = _history.Acknowledged;
         var timeout = TimeSpan.FromSeconds(10);
-        process.Start(() => WriteAsync(
-            process,
-            timeout,
-            async command => await client.WriteAsync(Fill(command, _acts), timeout, CancellationToken.None),
-            null,
-            _acts));
+        process.Start(() =>
+            WriteAsync(
+                process,
+                timeout,
+                async command => await client.WriteAsync(Fill(command, _acts), timeout, CancellationToken.None),
+                null,
+                _acts
+            )
+        );
         await DelayAsync(TimeSpan.FromMilliseconds(1));
         await UntilAsync(() => _callers.Open.Count == 0, "all calls have ended");
         return _history.Acknowledged > before;
@@ -102,14 +112,29 @@ public sealed partial class NodeWorld
             {
                 await DelayAsync(TimeSpan.FromMilliseconds(100));
                 NodeStatus status = await InvokeOnAsync(node, static running => running.StatusAsync());
-                busy = [.. status.Groups.Where(static group =>
-                    group.Pending is not { WritesAppended: 0, WritesHeld: 0, QueuedBytes: 0, ReadsUnconfirmed: 0, ReadsUnapplied: 0 })];
+                busy =
+                [
+                    .. status.Groups.Where(static group =>
+                        group.Pending
+                            is not {
+                                WritesAppended: 0,
+                                WritesHeld: 0,
+                                QueuedBytes: 0,
+                                ReadsUnconfirmed: 0,
+                                ReadsUnapplied: 0
+                            }
+                    ),
+                ];
                 _history.Require(
                     status.Groups.All(static group => group.Halted is null),
-                    $"every state machine goes on: {node.Name} {status.Groups[0].Halted?.Message}");
+                    $"every state machine goes on: {node.Name} {status.Groups[0].Halted?.Message}"
+                );
             }
 
-            _history.Require(busy.Length == 0, $"nothing is left when nobody waits: {node.Name} has {busy.FirstOrDefault()?.Pending}");
+            _history.Require(
+                busy.Length == 0,
+                $"nothing is left when nobody waits: {node.Name} has {busy.FirstOrDefault()?.Pending}"
+            );
         }
     }
 
@@ -120,15 +145,26 @@ public sealed partial class NodeWorld
     private void CompareDisks()
     {
         var seen = new SortedDictionary<string, (string Node, byte[] Content)>(StringComparer.Ordinal);
-        foreach (SimulatedNode node in Members.Where(static node => !node.IsCorrupted && node.Disk.Count(DiskFault.Fail) == 0))
+        foreach (
+            SimulatedNode node in Members.Where(static node =>
+                !node.IsCorrupted && node.Disk.Count(DiskFault.Fail) == 0
+            )
+        )
         {
             LogVerdict log = LogTools.Verify(node.Disk);
             CheckMembers(node);
-            _history.Require(log.State == LogState.Sound, $"a node that stops in order leaves a whole log: {node.Name}'s is {log.State}. {log.Explanation}");
+            _history.Require(
+                log.State == LogState.Sound,
+                $"a node that stops in order leaves a whole log: {node.Name}'s is {log.State}. {log.Explanation}"
+            );
             SnapshotStore store = SnapshotStore.Open(node.Disk, LogTools.Describe(node.Disk).Cluster!.Value, []);
 
             // A witness has no state, and a tested machine's snapshot bytes are its own concern.
-            foreach (GroupId group in node.Kind == MemberKind.Witness || _settings.Subject is not null ? [] : store.ListGroups())
+            foreach (
+                GroupId group in node.Kind == MemberKind.Witness || _settings.Subject is not null
+                    ? []
+                    : store.ListGroups()
+            )
             {
                 foreach (SnapshotListing listing in store.List(group))
                 {
@@ -140,7 +176,8 @@ public sealed partial class NodeWorld
                     {
                         _history.Require(
                             seen[name].Content.AsSpan().SequenceEqual(content),
-                            $"all nodes have the same sessions, addresses and groups with the same state: {node.Name} and {seen[name].Node} differ in {name}");
+                            $"all nodes have the same sessions, addresses and groups with the same state: {node.Name} and {seen[name].Node} differ in {name}"
+                        );
                     }
                 }
             }
@@ -191,13 +228,24 @@ public sealed partial class NodeWorld
         }
 
         await DelayAsync(TimeSpan.FromSeconds(1));
-        _history.Require(_network.OpenConnections == 0, $"whoever stops closes its connections: {_network.OpenConnections} are open");
+        _history.Require(
+            _network.OpenConnections == 0,
+            $"whoever stops closes its connections: {_network.OpenConnections} are open"
+        );
     }
 
-    private string Describe() => string.Join("; ", _nodes.Select(DescribeNode))
-        + string.Create(CultureInfo.InvariantCulture, $"; {_history.Length} applied; {_callers.Open.Count} calls: {string.Join(' ', _callers.Open.Values.Take(3).Select(static call => call.What))}");
+    private string Describe() =>
+        string.Join("; ", _nodes.Select(DescribeNode))
+        + string.Create(
+            CultureInfo.InvariantCulture,
+            $"; {_history.Length} applied; {_callers.Open.Count} calls: {string.Join(' ', _callers.Open.Values.Take(3).Select(static call => call.What))}"
+        );
 
-    private static string DescribeNode(SimulatedNode node) => node.Running is { } running
-        ? string.Create(CultureInfo.InvariantCulture, $"{node.Name} {(running.Group().IsLeader ? "leads" : $"follows {running.Group().Leader}")}, applied {running.Group().Applied}, {node.Machine?.Length}, {running.Group().Members}")
-        : $"{node.Name} {(node.IsRetired ? "retired" : node.State)}";
+    private static string DescribeNode(SimulatedNode node) =>
+        node.Running is { } running
+            ? string.Create(
+                CultureInfo.InvariantCulture,
+                $"{node.Name} {(running.Group().IsLeader ? "leads" : $"follows {running.Group().Leader}")}, applied {running.Group().Applied}, {node.Machine?.Length}, {running.Group().Members}"
+            )
+            : $"{node.Name} {(node.IsRetired ? "retired" : node.State)}";
 }

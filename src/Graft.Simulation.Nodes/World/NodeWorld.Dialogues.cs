@@ -19,15 +19,19 @@ public sealed partial class NodeWorld
         SeededRandom random,
         Func<ReadOnlyMemory<byte>, ReadConsistency, TimeSpan, Task<QueryResult>> ask,
         Func<ReadOnlyMemory<byte>, TimeSpan, Task<WriteResult>> write,
-        Func<WriteId, TimeSpan, Task<WriteResult>>? resolve)
+        Func<WriteId, TimeSpan, Task<WriteResult>>? resolve
+    )
     {
         Call whole = Begin(process, "dialogue", DialogueTime);
-        await _settings.Subject!.Converse!(new MultiStepClient(
-            random,
-            (query, consistency) => QueryWithinAsync(process, DrawTimeout(random), consistency, query, ask),
-            (command, name) => WriteWithinAsync(process, random, command, name, write, resolve),
-            time => _callers.AreDone ? Task.CompletedTask : Task.Delay(time, process.Time, CancellationToken.None),
-            Mark));
+        await _settings.Subject!.Converse!(
+            new MultiStepClient(
+                random,
+                (query, consistency) => QueryWithinAsync(process, DrawTimeout(random), consistency, query, ask),
+                (command, name) => WriteWithinAsync(process, random, command, name, write, resolve),
+                time => _callers.AreDone ? Task.CompletedTask : Task.Delay(time, process.Time, CancellationToken.None),
+                Mark
+            )
+        );
         End(whole, "is over");
     }
 
@@ -39,7 +43,8 @@ public sealed partial class NodeWorld
         TimeSpan timeout,
         ReadConsistency consistency,
         ReadOnlyMemory<byte> query,
-        Func<ReadOnlyMemory<byte>, ReadConsistency, TimeSpan, Task<QueryResult>> ask)
+        Func<ReadOnlyMemory<byte>, ReadConsistency, TimeSpan, Task<QueryResult>> ask
+    )
     {
         bool isLinearizable = consistency.Kind == ReadConsistencyKind.Linearizable;
         Call call = Begin(process, $"asks within a dialogue, {consistency}", timeout);
@@ -48,7 +53,11 @@ public sealed partial class NodeWorld
             QueryResult result = await ask(query, consistency, timeout);
             (ReadOnlyMemory<byte> own, ReadOnlyMemory<byte> subjects) = Subject.Part(result.Answer);
             int length = _history.Read(
-                $"{process.Name} {call.Number} {consistency}", own, isLinearizable ? call.Floor : 0, isLinearizable);
+                $"{process.Name} {call.Number} {consistency}",
+                own,
+                isLinearizable ? call.Floor : 0,
+                isLinearizable
+            );
             End(call, "was answered");
             return (result with { Answer = subjects }, length);
         }
@@ -65,7 +74,8 @@ public sealed partial class NodeWorld
         ReadOnlyMemory<byte> command,
         Action<string> noteName,
         Func<ReadOnlyMemory<byte>, TimeSpan, Task<WriteResult>> write,
-        Func<WriteId, TimeSpan, Task<WriteResult>>? resolve)
+        Func<WriteId, TimeSpan, Task<WriteResult>>? resolve
+    )
     {
         if (!_isCalm && random.Chance(150))
         {
@@ -93,7 +103,8 @@ public sealed partial class NodeWorld
                 }
             },
             resolve,
-            random);
+            random
+        );
         failure?.Throw();
         return result with { Answer = Subject.Part(result.Answer).Answer };
     }

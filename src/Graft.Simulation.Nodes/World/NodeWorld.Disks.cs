@@ -53,7 +53,12 @@ public sealed partial class NodeWorld
 
         // Target data that matters: spare files are written before they are read, and most of a segment after its head
         // is empty.
-        string[] files = [.. disk.VisibleFiles.Where(static file => !file.Contains("spare", StringComparison.Ordinal) && file != "lock")];
+        string[] files =
+        [
+            .. disk.VisibleFiles.Where(static file =>
+                !file.Contains("spare", StringComparison.Ordinal) && file != "lock"
+            ),
+        ];
         if (files.Length == 0)
         {
             return;
@@ -121,7 +126,10 @@ public sealed partial class NodeWorld
 
     private TimeSpan DrawFlushTime(SimulatedNode node)
     {
-        TimeSpan own = _isCalm || _options.FlushTimeMax == TimeSpan.Zero ? TimeSpan.Zero : _acts.Next(TimeSpan.Zero, _options.FlushTimeMax);
+        TimeSpan own =
+            _isCalm || _options.FlushTimeMax == TimeSpan.Zero
+                ? TimeSpan.Zero
+                : _acts.Next(TimeSpan.Zero, _options.FlushTimeMax);
         var stalled = new TimeSpan(node.StalledUntil - _loop.Now);
         return stalled > own ? stalled : own;
     }
@@ -132,7 +140,18 @@ public sealed partial class NodeWorld
     /// </summary>
     private static bool IsExpectedDiskError(SimulatedNode node, Exception failure)
     {
-        if (failure is not (StorageFailedException or StorageRefusedException or DiskException or SnapshotException or LogDamagedException or InvalidDataException or IOException))
+        if (
+            failure
+            is not (
+                StorageFailedException
+                or StorageRefusedException
+                or DiskException
+                or SnapshotException
+                or LogDamagedException
+                or InvalidDataException
+                or IOException
+            )
+        )
         {
             return false;
         }
@@ -169,8 +188,13 @@ public sealed partial class NodeWorld
         }
 
         bool isSound = !node.IsCorrupted && node.Disk.Count(DiskFault.Fail) == 0;
-        string? damage = started.Notes.FirstOrDefault(static note => note.Contains("are lost here", StringComparison.Ordinal));
-        _history.Require(!isSound || damage is null, $"a node loses nothing on a sound disk: {node.Name} says: {damage}");
+        string? damage = started.Notes.FirstOrDefault(static note =>
+            note.Contains("are lost here", StringComparison.Ordinal)
+        );
+        _history.Require(
+            !isSound || damage is null,
+            $"a node loses nothing on a sound disk: {node.Name} says: {damage}"
+        );
         if (damage is not null)
         {
             Mark(NodeMark.EntriesLost);
@@ -183,7 +207,9 @@ public sealed partial class NodeWorld
     {
         SimulatedDisk disk = node.Disk.Fork();
         disk.StopFaults();
-        foreach (string file in disk.VisibleFiles.Where(static file => file.EndsWith(".snap", StringComparison.Ordinal)))
+        foreach (
+            string file in disk.VisibleFiles.Where(static file => file.EndsWith(".snap", StringComparison.Ordinal))
+        )
         {
             try
             {
@@ -192,7 +218,8 @@ public sealed partial class NodeWorld
                 string members = $"{found.Snapshot.Membership}";
                 _history.Require(
                     _memberships.TryAdd(place, members) || _memberships[place] == members,
-                    $"snapshots agree on who belongs to a group: {node.Name}'s {file} says {members} of {place}, and another one {_memberships[place]}");
+                    $"snapshots agree on who belongs to a group: {node.Name}'s {file} says {members} of {place}, and another one {_memberships[place]}"
+                );
             }
             catch (Exception unreadable) when (unreadable is SnapshotException or DiskException)
             {

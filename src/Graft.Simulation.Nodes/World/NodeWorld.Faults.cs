@@ -17,8 +17,11 @@ public sealed partial class NodeWorld
         {
             SeededRandom own = _faultSeeds.Fork();
             await DelayAsync(Around(own, _options.FaultPause));
-            if (!_isCalm && (DrawStateFault() ?? _options.Draw(own)) is { } fault
-                && (_settings.Faults is not { } kept || kept.Contains(_faultsDrawn + 1)))
+            if (
+                !_isCalm
+                && (DrawStateFault() ?? _options.Draw(own)) is { } fault
+                && (_settings.Faults is not { } kept || kept.Contains(_faultsDrawn + 1))
+            )
             {
                 _faults = own;
                 Trace("world", $"fault {_faultsDrawn + 1}: {fault}");
@@ -110,10 +113,12 @@ public sealed partial class NodeWorld
             case NodeFault.Topple when _nodes.Count > 1:
                 Topple();
                 break;
-            case NodeFault.Turnover when _nodes.Count <= MachinesMax - 2 && _nodes.Count(static each => each.Running is not null) >= 3:
+            case NodeFault.Turnover
+                when _nodes.Count <= MachinesMax - 2 && _nodes.Count(static each => each.Running is not null) >= 3:
                 TurnOver();
                 break;
-            case NodeFault.CreateGroup when node is { Running: { } creating, Kind: not MemberKind.Witness } && _others.Count < OtherGroupsMax:
+            case NodeFault.CreateGroup
+                when node is { Running: { } creating, Kind: not MemberKind.Witness } && _others.Count < OtherGroupsMax:
                 CreateGroup(node, creating);
                 break;
             case NodeFault.DeleteGroup when node is { Running: { } deleting, Kind: not MemberKind.Witness }:
@@ -135,7 +140,10 @@ public sealed partial class NodeWorld
             case NodeFault.Join when _nodes.Count < MachinesMax:
                 Join(_options.HasRot ? MemberKind.Voter : Kinds[_faults.Next(0, Kinds.Length - 1)]);
                 break;
-            case NodeFault.Remove or NodeFault.Promote or NodeFault.Demote or NodeFault.Replace when node.Running is { } asked:
+            case NodeFault.Remove
+            or NodeFault.Promote
+            or NodeFault.Demote
+            or NodeFault.Replace when node.Running is { } asked:
                 ChangeMembers(fault, node, asked);
                 break;
             default:
@@ -145,7 +153,8 @@ public sealed partial class NodeWorld
         Count(fault.ToString());
     }
 
-    private SimulatedNode? Pick() => _nodes[_faults.Next(0, _nodes.Count - 1)] is { IsRetired: false } picked ? picked : null;
+    private SimulatedNode? Pick() =>
+        _nodes[_faults.Next(0, _nodes.Count - 1)] is { IsRetired: false } picked ? picked : null;
 
     private string PickHost()
     {
@@ -158,10 +167,10 @@ public sealed partial class NodeWorld
         int life = node.StartCount;
         TimeSpan downFor = Around(_faults, TimeSpan.FromMilliseconds(500));
         node.Process!.Start(() => StopAsync(node, () => _loop.Root.Start(async () =>
-        {
-            await DelayAsync(downFor);
-            StartAgain(node, life);
-        })));
+                {
+                    await DelayAsync(downFor);
+                    StartAgain(node, life);
+                })));
     }
 
     private void Pause(SimulatedNode node, TimeSpan length)
@@ -190,7 +199,10 @@ public sealed partial class NodeWorld
 
         bool isThere = isBothWays || _faults.Chance(500);
         TimeSpan length = Around(_faults, TimeSpan.FromSeconds(1));
-        Trace(a, $"is cut {(isBothWays ? "from" : isThere ? "to" : "as heard from")} {b} for {length.TotalMilliseconds} ms");
+        Trace(
+            a,
+            $"is cut {(isBothWays ? "from" : isThere ? "to" : "as heard from")} {b} for {length.TotalMilliseconds} ms"
+        );
         List<(string, string)> ways = [];
         if (isThere)
         {
@@ -264,10 +276,22 @@ public sealed partial class NodeWorld
     private void CutClient()
     {
         string client = ClientName(_faults.Next(0, _options.Clients - 1));
-        TimeSpan length = _faults.Next(TimeSpan.Zero, TimeSpan.FromTicks(Math.Min(_options.SessionLifetime.Ticks * 2, TimeSpan.FromSeconds(10).Ticks)));
+        TimeSpan length = _faults.Next(
+            TimeSpan.Zero,
+            TimeSpan.FromTicks(Math.Min(_options.SessionLifetime.Ticks * 2, TimeSpan.FromSeconds(10).Ticks))
+        );
         bool isHeard = _faults.Chance(400);
         Trace(client, $"{(isHeard ? "hears" : "reaches")} nobody for {length.TotalMilliseconds} ms");
-        Cut([.. _nodes.SelectMany(node => isHeard ? new (string, string)[] { (node.Name, client) } : [(node.Name, client), (client, node.Name)])], length);
+        Cut(
+            [
+                .. _nodes.SelectMany(node =>
+                    isHeard
+                        ? new (string, string)[] { (node.Name, client) }
+                        : [(node.Name, client), (client, node.Name)]
+                ),
+            ],
+            length
+        );
     }
 
     private void HealAll()

@@ -15,9 +15,15 @@ public sealed partial class NodeWorld
 
     private readonly SortedDictionary<GroupId, OtherGroup> _others = [];
 
-    private ListMachine? OtherMachineOf(SimulatedNode node, SimulatedProcess process, GroupId id) => _others.TryGetValue(id, out OtherGroup? group)
-        ? node.OtherMachines[id] = new ListMachine(group.History, node.Name, () => PauseApplyAsync(process), () => PauseSnapshotAsync(process))
-        : null;
+    private ListMachine? OtherMachineOf(SimulatedNode node, SimulatedProcess process, GroupId id) =>
+        _others.TryGetValue(id, out OtherGroup? group)
+            ? node.OtherMachines[id] = new ListMachine(
+                group.History,
+                node.Name,
+                () => PauseApplyAsync(process),
+                () => PauseSnapshotAsync(process)
+            )
+            : null;
 
     private OtherGroup AddGroup(GroupId id) => _others[id] = new OtherGroup(id, new CommandHistory(_loop));
 
@@ -28,12 +34,20 @@ public sealed partial class NodeWorld
         {
             await DelayAsync(Around(random, _options.CallPause * 4));
             SimulatedNode node = _nodes[random.Next(0, _nodes.Count - 1)];
-            if (!_callers.AreDone && node is { Running: { } running, Kind: not MemberKind.Witness } && _callers.Open.Values.Count(call => call.Process == node.Process) < _options.OutstandingMax)
+            if (
+                !_callers.AreDone
+                && node is { Running: { } running, Kind: not MemberKind.Witness }
+                && _callers.Open.Values.Count(call => call.Process == node.Process) < _options.OutstandingMax
+            )
             {
                 SimulatedProcess process = node.Process!;
                 TimeSpan timeout = random.Next(TimeSpan.FromMilliseconds(5), TimeSpan.FromSeconds(8));
                 OtherGroup group = _others.Values.ElementAt(random.Next(0, _others.Count - 1));
-                process.Start(() => random.Chance(700) ? WriteOtherAsync(process, running, group, timeout) : ReadOtherAsync(process, running, group, timeout));
+                process.Start(() =>
+                    random.Chance(700)
+                        ? WriteOtherAsync(process, running, group, timeout)
+                        : ReadOtherAsync(process, running, group, timeout)
+                );
             }
         }
     }
@@ -44,7 +58,12 @@ public sealed partial class NodeWorld
         node.Process!.Start(() => CreateOtherAsync(node.Process!, running, group, TimeSpan.FromSeconds(8)));
     }
 
-    private async Task<GraftGroup?> CreateOtherAsync(SimulatedProcess process, GraftNode running, OtherGroup group, TimeSpan timeout)
+    private async Task<GraftGroup?> CreateOtherAsync(
+        SimulatedProcess process,
+        GraftNode running,
+        OtherGroup group,
+        TimeSpan timeout
+    )
     {
         Call creation = Begin(process, $"create {group.Id}", timeout);
         try
@@ -63,7 +82,12 @@ public sealed partial class NodeWorld
 
     private void DeleteGroup(SimulatedNode node, GraftNode running)
     {
-        if (_others.Values.LastOrDefault(static group => group is { IsCreated: true, IsDeleting: false } && group.Id != Second) is { } group)
+        if (
+            _others.Values.LastOrDefault(static group =>
+                group is { IsCreated: true, IsDeleting: false } && group.Id != Second
+            ) is
+            { } group
+        )
         {
             group.IsDeleting = true;
             node.Process!.Start(() => DeleteOtherAsync(node.Process!, running, group));
@@ -91,7 +115,8 @@ public sealed partial class NodeWorld
     {
         // Every caller creates the second group repeatedly. The others are created once, so a node that was down must
         // learn of them on its own.
-        GraftGroup? used = group.Id == Second ? await CreateOtherAsync(process, running, group, timeout) : Find(running, group);
+        GraftGroup? used =
+            group.Id == Second ? await CreateOtherAsync(process, running, group, timeout) : Find(running, group);
         if (used is null)
         {
             return;
@@ -103,7 +128,11 @@ public sealed partial class NodeWorld
         group.History.RecordSubmitted(command);
         try
         {
-            WriteResult result = await used.WriteAsync(Encoding.UTF8.GetBytes(command), new WriteOptions { Timeout = timeout }, CancellationToken.None);
+            WriteResult result = await used.WriteAsync(
+                Encoding.UTF8.GetBytes(command),
+                new WriteOptions { Timeout = timeout },
+                CancellationToken.None
+            );
             group.History.Acknowledge(command, result.Index, result.Answer, floor);
             End(call, "done");
         }
@@ -129,7 +158,12 @@ public sealed partial class NodeWorld
         int floor = group.History.Floor;
         try
         {
-            QueryResult result = await used.QueryAsync(default, ReadConsistency.Linearizable, timeout, CancellationToken.None);
+            QueryResult result = await used.QueryAsync(
+                default,
+                ReadConsistency.Linearizable,
+                timeout,
+                CancellationToken.None
+            );
             group.History.Read($"{process.Name} {call.Number} of {group.Id}", result.Answer, floor, isKnown: true);
             End(call, "read");
         }
@@ -164,14 +198,24 @@ public sealed partial class NodeWorld
             bool isSettled = false;
             for (int i = 0; i < SettleAttempts && !isSettled; i++)
             {
-                isSettled = await InvokeOnAsync(asked, async running => group.IsDeleting
-                    ? await DeleteOtherAsync(asked.Process!, running, group)
-                    : !group.IsCreated || await CreateOtherAsync(asked.Process!, running, group, TimeSpan.FromSeconds(8)) is not null);
+                isSettled = await InvokeOnAsync(asked, async running =>
+                    group.IsDeleting
+                        ? await DeleteOtherAsync(asked.Process!, running, group)
+                        : !group.IsCreated
+                            || await CreateOtherAsync(asked.Process!, running, group, TimeSpan.FromSeconds(8))
+                                is not null
+                );
             }
 
             _history.Require(isSettled, $"a healed cluster creates and deletes groups: {group.Id}");
-            Trace("world", $"{group.Id} has {group.History.Length} commands: {string.Join("; ", Members.Select(node => DescribeGroup(node, group)))}");
-            await UntilAsync(() => HasSettled(group), $"all nodes {(group.IsDeleting ? $"have heard that {group.Id} is gone" : $"have the state of {group.Id}")}");
+            Trace(
+                "world",
+                $"{group.Id} has {group.History.Length} commands: {string.Join("; ", Members.Select(node => DescribeGroup(node, group)))}"
+            );
+            await UntilAsync(
+                () => HasSettled(group),
+                $"all nodes {(group.IsDeleting ? $"have heard that {group.Id} is gone" : $"have the state of {group.Id}")}"
+            );
             if (group is { IsDeleting: true, History.Length: > 0 })
             {
                 Mark(NodeMark.GroupDeleted);
@@ -179,19 +223,35 @@ public sealed partial class NodeWorld
         }
     }
 
-    private static string DescribeGroup(SimulatedNode node, OtherGroup group) => node.Running is { } running && Find(running, group) is { } found
-        ? $"{node.Name} {(found.IsLeader ? "leads" : $"follows {found.Leader}")}, applied {found.Applied}, {(node.OtherMachines.TryGetValue(group.Id, out ListMachine? machine) ? machine.Length : -1)}, {found.Members}"
-        : $"{node.Name} hasn't it";
+    private static string DescribeGroup(SimulatedNode node, OtherGroup group) =>
+        node.Running is { } running && Find(running, group) is { } found
+            ? $"{node.Name} {(found.IsLeader ? "leads" : $"follows {found.Leader}")}, applied {found.Applied}, {(node.OtherMachines.TryGetValue(group.Id, out ListMachine? machine) ? machine.Length : -1)}, {found.Members}"
+            : $"{node.Name} hasn't it";
 
     /// <summary>Whether the cluster has a group, according to any running node.</summary>
-    private bool Exists(OtherGroup group) => !group.IsDeleting
-        && (group.IsCreated || Members.Any(node => node.Running is { } running && Find(running, group) is { Members.Members.IsEmpty: false }));
+    private bool Exists(OtherGroup group) =>
+        !group.IsDeleting
+        && (
+            group.IsCreated
+            || Members.Any(node =>
+                node.Running is { } running && Find(running, group) is { Members.Members.IsEmpty: false }
+            )
+        );
 
     // Includes nodes that joined after the group was created. Excludes witnesses, which have no state and learn of
     // groups from other nodes.
-    private bool HasSettled(OtherGroup group) => Members.Where(static node => node.Kind != MemberKind.Witness).All(node => group.IsDeleting
-        ? node.Running is { } running && Find(running, group) is null
-        : group.History.Length == 0 || (node.OtherMachines.TryGetValue(group.Id, out ListMachine? machine) && machine.Length == group.History.Length));
+    private bool HasSettled(OtherGroup group) =>
+        Members
+            .Where(static node => node.Kind != MemberKind.Witness)
+            .All(node =>
+                group.IsDeleting
+                    ? node.Running is { } running && Find(running, group) is null
+                    : group.History.Length == 0
+                        || (
+                            node.OtherMachines.TryGetValue(group.Id, out ListMachine? machine)
+                            && machine.Length == group.History.Length
+                        )
+            );
 
     private sealed class OtherGroup(GroupId id, CommandHistory history)
     {

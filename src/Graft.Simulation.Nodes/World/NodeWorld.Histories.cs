@@ -72,7 +72,12 @@ public sealed partial class NodeWorld
                 if (_nodes.Find(node => node != last && Leads(node)) is { } leader)
                 {
                     // Isolate half of the leaders before they have committed anything.
-                    await DelayAsync(random.Next(TimeSpan.Zero, random.Chance(500) ? TimeSpan.FromMilliseconds(20) : _options.ElectionTimeout * 2));
+                    await DelayAsync(
+                        random.Next(
+                            TimeSpan.Zero,
+                            random.Chance(500) ? TimeSpan.FromMilliseconds(20) : _options.ElectionTimeout * 2
+                        )
+                    );
                     TimeSpan length = random.Next(_options.ElectionTimeout, _options.ElectionTimeout * 6);
                     Isolate(leader, length);
                     if (random.Chance(300))
@@ -96,7 +101,12 @@ public sealed partial class NodeWorld
         List<SimulatedNode> old = [.. _nodes.Where(static node => node is { IsRetired: false, Id: not null })];
         int away = random.Next(1, Math.Max(1, (old.Count - 1) / 2));
         TimeSpan length = random.Next(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(30));
-        foreach (SimulatedNode node in old.Where(static node => node.State != NodeState.Down).OrderBy(_ => random.Next(0, 1000)).Take(away).ToArray())
+        foreach (
+            SimulatedNode node in old.Where(static node => node.State != NodeState.Down)
+                .OrderBy(_ => random.Next(0, 1000))
+                .Take(away)
+                .ToArray()
+        )
         {
             End(node, isPowerLost: random.Chance(500), length);
         }
@@ -104,11 +114,16 @@ public sealed partial class NodeWorld
         SimulatedNode[] incoming = [Join(MemberKind.Voter), Join(MemberKind.Voter)];
         _loop.Root.Start(async () =>
         {
-            MembershipChange change = old.Aggregate(MembershipChange.None, static (all, node) => all.Remove(node.Id!.Value));
+            MembershipChange change = old.Aggregate(MembershipChange.None, static (all, node) =>
+                all.Remove(node.Id!.Value)
+            );
             for (int i = 0; i < 6 && !_isCalm; i++)
             {
                 await DelayAsync(TimeSpan.FromSeconds(1));
-                if (Array.Find(incoming, static node => node.Running is not null) is { Running: { } asked } at && Array.TrueForAll(incoming, static node => node.Running is not null))
+                if (
+                    Array.Find(incoming, static node => node.Running is not null) is { Running: { } asked } at
+                    && Array.TrueForAll(incoming, static node => node.Running is not null)
+                )
                 {
                     var request = new MembersRequest(change) { StopRemoved = random.Chance(300) };
                     at.Process!.Start(() => ChangeMembersAsync(at, asked, old[0], request));

@@ -50,28 +50,43 @@ public sealed partial class NodeWorld
         }
     }
 
-    private SimulatedNode[] Shuffle(IEnumerable<SimulatedNode> nodes) => [.. nodes.Select(node => (node, _losses.NextUInt64())).OrderBy(static drawn => drawn.Item2).Select(static drawn => drawn.node)];
+    private SimulatedNode[] Shuffle(IEnumerable<SimulatedNode> nodes) =>
+        [
+            .. nodes
+                .Select(node => (node, _losses.NextUInt64()))
+                .OrderBy(static drawn => drawn.Item2)
+                .Select(static drawn => drawn.node),
+        ];
 
     /// <summary>Whether these nodes form a majority, and include a voter that stores state.</summary>
-    private bool Suffice(SimulatedNode[] some) => Leading?.Running?.Group().Members is { } members && IsMajority(members, some)
+    private bool Suffice(SimulatedNode[] some) =>
+        Leading?.Running?.Group().Members is { } members
+        && IsMajority(members, some)
         && Array.Exists(some, node => node.Kind != MemberKind.Witness && members.IsVoter(node.Id!.Value));
 
     /// <summary>Whether these nodes also form a majority in every other group.</summary>
     /// <remarks>Those groups may have fewer voters than the first group.</remarks>
-    private bool SufficeInOtherGroups(SimulatedNode[] some) => _others.Values.All(group => some.All(node =>
-        node.Running is not { } running
-        || Find(running, group) is not { Members: { Members.IsEmpty: false } members }
-        || IsMajority(members, some)));
+    private bool SufficeInOtherGroups(SimulatedNode[] some) =>
+        _others.Values.All(group =>
+            some.All(node =>
+                node.Running is not { } running
+                || Find(running, group) is not { Members: { Members.IsEmpty: false } members }
+                || IsMajority(members, some)
+            )
+        );
 
     /// <summary>Whether witnesses alone would still not form a quorum after removing one full voter.</summary>
-    private bool CanSpareVoter() => Leading?.Running?.Group().Members is { } members
-        && members.Members.ToArray().Count(static member => member is { Role: MemberRole.Voter, IsWitness: true }) <= (members.IncomingVoters.Length - 1) / 2;
+    private bool CanSpareVoter() =>
+        Leading?.Running?.Group().Members is { } members
+        && members.Members.ToArray().Count(static member => member is { Role: MemberRole.Voter, IsWitness: true })
+            <= (members.IncomingVoters.Length - 1) / 2;
 
     /// <summary>Takes a machine down, makes it lose data, restarts it and waits until it is fully repaired.</summary>
     private async Task LoseAsync(SimulatedNode node, NodeLoss loss)
     {
         loss = loss == NodeLoss.Present && node.Copy is null ? NodeLoss.Log : loss;
-        bool isOutdated = loss == NodeLoss.Present && node.Kind != MemberKind.Witness && _history.Floor > node.Copy!.Value.Confirmed;
+        bool isOutdated =
+            loss == NodeLoss.Present && node.Kind != MemberKind.Witness && _history.Floor > node.Copy!.Value.Confirmed;
         NodeId before = node.Id!.Value;
         GoDown(node, isPowerLost: _losses.Chance(500));
         Count($"Lose{loss}");
@@ -80,7 +95,8 @@ public sealed partial class NodeWorld
 
         // A cluster may not accept another witness until the lost one is removed, and may need a new voter before it
         // can remove one.
-        bool isRemovedFirst = node.Id is null && (node.Kind == MemberKind.Witness || (_losses.Chance(500) && CanSpareVoter()));
+        bool isRemovedFirst =
+            node.Id is null && (node.Kind == MemberKind.Witness || (_losses.Chance(500) && CanSpareVoter()));
         if (isRemovedFirst)
         {
             await RemoveLostAsync(before);
@@ -96,7 +112,10 @@ public sealed partial class NodeWorld
         }
 
         await UntilAsync(IsWhole, $"{node.Name} has all again");
-        _history.Require(!isOutdated || node.Id != before, $"a node refuses a directory that is an older copy: {node.Name}");
+        _history.Require(
+            !isOutdated || node.Id != before,
+            $"a node refuses a directory that is an older copy: {node.Name}"
+        );
         if (node.Id != before && !isRemovedFirst)
         {
             await RemoveLostAsync(before);
@@ -133,7 +152,11 @@ public sealed partial class NodeWorld
                 disk.FlushDirectory("log");
                 break;
             case NodeLoss.Scratch:
-                if (log.Where(static file => file.EndsWith(".log", StringComparison.Ordinal)).Max(StringComparer.Ordinal) is { } newest)
+                if (
+                    log.Where(static file => file.EndsWith(".log", StringComparison.Ordinal))
+                        .Max(StringComparer.Ordinal) is
+                    { } newest
+                )
                 {
                     int end = Array.FindLastIndex(disk.ReadVisible(newest), static each => each != 0);
                     long at = _losses.Next(0, Math.Max(0, end));
@@ -157,7 +180,13 @@ public sealed partial class NodeWorld
     // never confirmed.
     private async Task RemoveLostAsync(NodeId lost)
     {
-        foreach (GroupId group in _others.Values.Where(Exists).Select(static group => group.Id).Prepend(GraftNode.DefaultGroup).ToArray())
+        foreach (
+            GroupId group in _others
+                .Values.Where(Exists)
+                .Select(static group => group.Id)
+                .Prepend(GraftNode.DefaultGroup)
+                .ToArray()
+        )
         {
             var timeout = TimeSpan.FromSeconds(6);
             bool isRemoved = false;
@@ -170,7 +199,13 @@ public sealed partial class NodeWorld
                 {
                     try
                     {
-                        await running.Group(group).Roster.ChangeAsync(new MembersRequest(MembershipChange.None.Remove(lost)), timeout, CancellationToken.None);
+                        await running
+                            .Group(group)
+                            .Roster.ChangeAsync(
+                                new MembersRequest(MembershipChange.None.Remove(lost)),
+                                timeout,
+                                CancellationToken.None
+                            );
                         return true;
                     }
                     catch (GraftException refused) when (refused is RejectedException or UnknownOutcomeException)
@@ -205,7 +240,10 @@ public sealed partial class NodeWorld
             });
         }
 
-        _history.Require(group.History.Acknowledged > 0, $"whole nodes can have another group: {group.Id} ({string.Join("; ", Members.Select(node => DescribeGroup(node, group)))})");
+        _history.Require(
+            group.History.Acknowledged > 0,
+            $"whole nodes can have another group: {group.Id} ({string.Join("; ", Members.Select(node => DescribeGroup(node, group)))})"
+        );
     }
 
     /// <summary>
@@ -234,9 +272,15 @@ public sealed partial class NodeWorld
         Array.ForEach(full, FillUp);
         await WriteAndGoAsync(leader, missing, isBlackout);
         Trace("world", $"{string.Join(", ", left.Select(static node => node.Name))} are left");
-        await UntilAsync(() => left.Any(Leads), $"{string.Join(", ", left.Select(static node => node.Name))} have a leader");
+        await UntilAsync(
+            () => left.Any(Leads),
+            $"{string.Join(", ", left.Select(static node => node.Name))} have a leader"
+        );
         Array.ForEach(full, static node => node.Disk.QuotaBytes = null);
-        await UntilAsync(() => left.Any(node => Leads(node) && node.Machine!.Length >= _history.Floor), "the leader has all that was confirmed");
+        await UntilAsync(
+            () => left.Any(node => Leads(node) && node.Machine!.Length >= _history.Floor),
+            "the leader has all that was confirmed"
+        );
         await ReadAtLeaderAsync();
         if (full.Length > 0)
         {
@@ -281,8 +325,22 @@ public sealed partial class NodeWorld
         for (int writes = _losses.Next(0, 4); writes > 0; writes--)
         {
             var timeout = TimeSpan.FromSeconds(5);
-            leader.Process!.Start(() => WriteAsync(
-                leader.Process, timeout, async command => await running.Group().WriteAsync(Fill(command, _losses), new WriteOptions { Timeout = timeout }, CancellationToken.None), null, _losses));
+            leader.Process!.Start(() =>
+                WriteAsync(
+                    leader.Process,
+                    timeout,
+                    async command =>
+                        await running
+                            .Group()
+                            .WriteAsync(
+                                Fill(command, _losses),
+                                new WriteOptions { Timeout = timeout },
+                                CancellationToken.None
+                            ),
+                    null,
+                    _losses
+                )
+            );
         }
 
         await DelayAsync(_losses.Next(TimeSpan.Zero, TimeSpan.FromMilliseconds(_losses.Chance(500) ? 5 : 50)));
@@ -308,8 +366,22 @@ public sealed partial class NodeWorld
             SimulatedNode leader = Leading!;
             GraftNode running = leader.Running!;
             var timeout = TimeSpan.FromSeconds(8);
-            leader.Process!.Start(() => WriteAsync(
-                leader.Process, timeout, async command => await running.Group().WriteAsync(Fill(command, _losses), new WriteOptions { Timeout = timeout }, CancellationToken.None), null, _losses));
+            leader.Process!.Start(() =>
+                WriteAsync(
+                    leader.Process,
+                    timeout,
+                    async command =>
+                        await running
+                            .Group()
+                            .WriteAsync(
+                                Fill(command, _losses),
+                                new WriteOptions { Timeout = timeout },
+                                CancellationToken.None
+                            ),
+                    null,
+                    _losses
+                )
+            );
             await DelayAsync(TimeSpan.FromMilliseconds(1));
             await UntilAsync(() => _callers.Open.Count == 0, "all calls have ended");
         }
@@ -326,12 +398,20 @@ public sealed partial class NodeWorld
             SimulatedNode leader = Leading!;
             GraftNode running = leader.Running!;
             var timeout = TimeSpan.FromSeconds(8);
-            leader.Process!.Start(() => ReadAsync(
-                leader.Process, timeout, ReadConsistency.Linearizable, _losses, async query => await running.Group().QueryAsync(query, ReadConsistency.Linearizable, timeout, CancellationToken.None)));
+            leader.Process!.Start(() =>
+                ReadAsync(leader.Process, timeout, ReadConsistency.Linearizable, _losses, async query =>
+                    await running
+                        .Group()
+                        .QueryAsync(query, ReadConsistency.Linearizable, timeout, CancellationToken.None)
+                )
+            );
             await DelayAsync(TimeSpan.FromMilliseconds(1));
             await UntilAsync(() => _callers.Open.Count == 0, "all calls have ended");
         }
 
-        _history.Require(_history.Reads > before, "what was confirmed can be read from a majority that is up, connected and whole");
+        _history.Require(
+            _history.Reads > before,
+            "what was confirmed can be read from a majority that is up, connected and whole"
+        );
     }
 }

@@ -59,7 +59,8 @@ public sealed partial class NodeWorld
         {
             _loop.Fail(
                 $"not so: a majority that is up, connected and whole has a leader with all that was confirmed within {ElectionTimeouts} election timeouts: "
-                + $"{string.Join(", ", majority.Select(static node => node.Name))} have none since {new TimeSpan(_servedAt)} ({Describe()})");
+                    + $"{string.Join(", ", majority.Select(static node => node.Name))} have none since {new TimeSpan(_servedAt)} ({Describe()})"
+            );
         }
     }
 
@@ -69,7 +70,12 @@ public sealed partial class NodeWorld
         (int, long) life = (node.StartCount, node.Process?.PausedTicks ?? 0);
         bool isSound = IsSound(node);
         bool isNew = node.Sound.Since == long.MaxValue || node.Sound.In != life;
-        node.Sound = (!isSound ? long.MaxValue : isNew ? now : node.Sound.Since, life);
+        node.Sound = (
+            !isSound ? long.MaxValue
+            : isNew ? now
+            : node.Sound.Since,
+            life
+        );
         foreach (SimulatedNode other in _nodes)
         {
             (string, string) way = (node.Name, other.Name);
@@ -86,9 +92,17 @@ public sealed partial class NodeWorld
 
     /// <summary>Whether a node is up and intact, judging by the faults injected into it.</summary>
     private bool IsSound(SimulatedNode node) =>
-        node is { IsRetired: false, IsCorrupted: false, State: NodeState.Starting or NodeState.Running, Process.State: ProcessState.Running, Id: not null }
+        node
+            is {
+                IsRetired: false,
+                IsCorrupted: false,
+                State: NodeState.Starting or NodeState.Running,
+                Process.State: ProcessState.Running,
+                Id: not null
+            }
         && node.Stored is not { HasFailed: true }
-        && node.StalledUntil <= _loop.Now && node.Disk is { HasDied: false, QuotaBytes: null };
+        && node.StalledUntil <= _loop.Now
+        && node.Disk is { HasDied: false, QuotaBytes: null };
 
     /// <summary>
     /// Finds a majority that has been healthy and mutually connected since the given time, and has all acknowledged
@@ -97,11 +111,22 @@ public sealed partial class NodeWorld
     private SimulatedNode[]? FindMajority(long since)
     {
         SimulatedNode[] sound = [.. _nodes.Where(node => node.Sound.Since <= since)];
-        Membership[] ruling = [.. Members.Select(static node => node.Running?.Group().Members).OfType<Membership>().Where(static members => !members.Members.IsEmpty).Distinct()];
+        Membership[] ruling =
+        [
+            .. Members
+                .Select(static node => node.Running?.Group().Members)
+                .OfType<Membership>()
+                .Where(static members => !members.Members.IsEmpty)
+                .Distinct(),
+        ];
         for (int chosen = (1 << sound.Length) - 1; chosen > 0 && ruling.Length > 0; chosen--)
         {
             SimulatedNode[] some = [.. sound.Where((_, position) => ((chosen >> position) & 1) == 1)];
-            if (Array.TrueForAll(ruling, members => IsMajority(members, some)) && AreConnected(some, since) && Array.Exists(some, HoldsConfirmed))
+            if (
+                Array.TrueForAll(ruling, members => IsMajority(members, some))
+                && AreConnected(some, since)
+                && Array.Exists(some, HoldsConfirmed)
+            )
             {
                 return some;
             }
@@ -114,7 +139,8 @@ public sealed partial class NodeWorld
     {
         int incoming = Count(members.IncomingVoters);
         int outgoing = Count(members.OutgoingVoters);
-        return incoming * 2 > members.IncomingVoters.Length && (!members.IsJoint || outgoing * 2 > members.OutgoingVoters.Length);
+        return incoming * 2 > members.IncomingVoters.Length
+            && (!members.IsJoint || outgoing * 2 > members.OutgoingVoters.Length);
 
         int Count(ReadOnlySpan<NodeId> voters)
         {
@@ -129,7 +155,9 @@ public sealed partial class NodeWorld
     }
 
     private bool AreConnected(SimulatedNode[] some, long since) =>
-        Array.TrueForAll(some, node => Array.TrueForAll(some, other => node == other || _openSince[(node.Name, other.Name)] <= since));
+        Array.TrueForAll(some, node =>
+            Array.TrueForAll(some, other => node == other || _openSince[(node.Name, other.Name)] <= since)
+        );
 
     /// <summary>
     /// Whether a node has the last write that a caller observed, and so could lead with it. The write can be in its
@@ -142,7 +170,8 @@ public sealed partial class NodeWorld
             return false;
         }
 
-        return node.Machine.Length >= _history.Floor || HoldsInLog(node, _history.LastKnown, _history.CommandAt(_history.Floor - 1));
+        return node.Machine.Length >= _history.Floor
+            || HoldsInLog(node, _history.LastKnown, _history.CommandAt(_history.Floor - 1));
     }
 
     private static bool HoldsInLog(SimulatedNode node, LogIndex index, string command)
@@ -151,7 +180,8 @@ public sealed partial class NodeWorld
         disk.StopFaults();
         try
         {
-            return LogTools.Export(disk, GraftNode.DefaultGroup, index, index)
+            return LogTools
+                .Export(disk, GraftNode.DefaultGroup, index, index)
                 .Any(entry => entry.Payload.Span.IndexOf(System.Text.Encoding.UTF8.GetBytes(command)) >= 0);
         }
         catch (Exception lacking) when (lacking is LogDamagedException or DiskException or StorageRefusedException)

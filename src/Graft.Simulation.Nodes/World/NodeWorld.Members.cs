@@ -9,7 +9,14 @@ public sealed partial class NodeWorld
 {
     private const int MachinesMax = 8;
 
-    private static readonly MemberKind[] Kinds = [MemberKind.Voter, MemberKind.Voter, MemberKind.Voter, MemberKind.Learner, MemberKind.Witness];
+    private static readonly MemberKind[] Kinds =
+    [
+        MemberKind.Voter,
+        MemberKind.Voter,
+        MemberKind.Voter,
+        MemberKind.Learner,
+        MemberKind.Witness,
+    ];
 
     private SimulatedNode Join(MemberKind kind)
     {
@@ -70,7 +77,10 @@ public sealed partial class NodeWorld
             await DelayAsync(TimeSpan.FromMilliseconds(200));
         }
 
-        _history.Require(view is { IsChanging: false }, $"a change of members comes to its end: {view?.Membership} ({Describe()})");
+        _history.Require(
+            view is { IsChanging: false },
+            $"a change of members comes to its end: {view?.Membership} ({Describe()})"
+        );
         SimulatedNode[] removed = [.. Members.Where(node => node.Id is { } id && !view!.Membership.Contains(id))];
         foreach (SimulatedNode node in removed.Where(node => IsCutOff(node, view!.Membership)).ToArray())
         {
@@ -79,16 +89,27 @@ public sealed partial class NodeWorld
 
         foreach (SimulatedNode node in removed)
         {
-            await UntilAsync(() => node.Running is not { } running || running.Removed.IsCompleted, $"{node.Name} knows that it was removed from {view!.Membership}");
+            await UntilAsync(
+                () => node.Running is not { } running || running.Removed.IsCompleted,
+                $"{node.Name} knows that it was removed from {view!.Membership}"
+            );
         }
 
-        SimulatedNode? misled = Members.FirstOrDefault(node => !removed.Contains(node) && node.Running is { Removed.IsCompleted: true });
-        _history.Require(misled is null, $"no member is told that it was removed: {misled?.Name} was, and belongs to {view!.Membership}");
+        SimulatedNode? misled = Members.FirstOrDefault(node =>
+            !removed.Contains(node) && node.Running is { Removed.IsCompleted: true }
+        );
+        _history.Require(
+            misled is null,
+            $"no member is told that it was removed: {misled?.Name} was, and belongs to {view!.Membership}"
+        );
         if (removed.Length > 0 && Members.Any(node => !removed.Contains(node) && _callers.Seeds.Contains(node.Address)))
         {
             // The removed nodes are still up, and can mislead clients that keep contacting them.
             _callers.Served.Clear();
-            await UntilAsync(() => _callers.Clients.TrueForAll(client => _callers.Served.Contains(client.Process.Name)), "each client's writes come to those who are left");
+            await UntilAsync(
+                () => _callers.Clients.TrueForAll(client => _callers.Served.Contains(client.Process.Name)),
+                "each client's writes come to those who are left"
+            );
         }
 
         foreach (SimulatedNode node in removed)
@@ -107,10 +128,12 @@ public sealed partial class NodeWorld
             found.AddRange(Members.Where(other => !found.Contains(other) && Knows(found[i], other)).ToArray());
         }
 
-        return node.Running is { Removed.IsCompleted: false } && !found.Exists(other => other.Id is { } id && members.Contains(id));
+        return node.Running is { Removed.IsCompleted: false }
+            && !found.Exists(other => other.Id is { } id && members.Contains(id));
     }
 
-    private static bool Knows(SimulatedNode node, SimulatedNode other) => node.Join.Contains(other.Address)
+    private static bool Knows(SimulatedNode node, SimulatedNode other) =>
+        node.Join.Contains(other.Address)
         || (other.Id is { } id && node.Running is { } running && running.Group().Members.Contains(id));
 
     /// <summary>Restarts a node with the addresses of the remaining members, as an operator would.</summary>
@@ -136,12 +159,17 @@ public sealed partial class NodeWorld
         bool isSound = !node.IsCorrupted && node.Disk.Count(DiskFault.Fail) == 0;
         if (node.KnowsRemoval && isSound)
         {
-            _history.Require(started.Origin == NodeOrigin.Removed, $"who was told of its removal knows it at its next start: {node.Name} takes itself for {started.Origin}");
+            _history.Require(
+                started.Origin == NodeOrigin.Removed,
+                $"who was told of its removal knows it at its next start: {node.Name} takes itself for {started.Origin}"
+            );
         }
 
         await started.Removed;
         bool isFull = node.Disk.QuotaBytes is not null;
-        Mark(started.Origin == NodeOrigin.Removed && !node.KnowsRemoval ? NodeMark.RemovalLearned : NodeMark.RemovalTold);
+        Mark(
+            started.Origin == NodeOrigin.Removed && !node.KnowsRemoval ? NodeMark.RemovalLearned : NodeMark.RemovalTold
+        );
         await Task.Delay(TimeSpan.FromSeconds(2), node.Process!.Time, CancellationToken.None);
         bool isNoted = !isFull && node.Disk.QuotaBytes is null;
         while (node.Node == started)

@@ -32,18 +32,29 @@ public sealed partial class NodeWorld
         SimulatedNode leader = _nodes.Find(static node => node.Running!.Group().IsLeader)!;
         var timeout = TimeSpan.FromSeconds(10);
         long before = _history.Acknowledged;
-        leader.Process!.Start(() => WriteAsync(
-            leader.Process,
-            timeout,
-            async name => await leader.Running!.Group().WriteAsync(Subject.Name(name, command), new WriteOptions { Timeout = timeout }, CancellationToken.None),
-            null,
-            _acts));
+        leader.Process!.Start(() =>
+            WriteAsync(
+                leader.Process,
+                timeout,
+                async name =>
+                    await leader
+                        .Running!.Group()
+                        .WriteAsync(
+                            Subject.Name(name, command),
+                            new WriteOptions { Timeout = timeout },
+                            CancellationToken.None
+                        ),
+                null,
+                _acts
+            )
+        );
         await UntilAsync(() => _history.Acknowledged > before, "a command is carried out");
     }
 
     private SimulatedNode NewNode(MemberKind kind)
     {
-        TimeSpan wallError = _options.WallErrorMax == TimeSpan.Zero ? TimeSpan.Zero : _acts.Next(TimeSpan.Zero, _options.WallErrorMax);
+        TimeSpan wallError =
+            _options.WallErrorMax == TimeSpan.Zero ? TimeSpan.Zero : _acts.Next(TimeSpan.Zero, _options.WallErrorMax);
         var node = new SimulatedNode($"n{_nodes.Count + 1}", new SimulatedDisk(_seeds.Fork()), wallError, DrawDrift())
         {
             Kind = kind,
@@ -113,7 +124,13 @@ public sealed partial class NodeWorld
             DiskCalls = () => node.Disk.CallCount,
         };
         ListMachine machine = node.Stored is { } stored
-            ? new StoredListMachine(_history, node.Name, stored, () => PauseApplyAsync(process), () => PauseSnapshotAsync(process))
+            ? new StoredListMachine(
+                _history,
+                node.Name,
+                stored,
+                () => PauseApplyAsync(process),
+                () => PauseSnapshotAsync(process)
+            )
             : new ListMachine(_history, node.Name, () => PauseApplyAsync(process), () => PauseSnapshotAsync(process));
         node.Machine = machine;
         IStateMachine used = machine;
@@ -121,11 +138,23 @@ public sealed partial class NodeWorld
         {
             if (_settings.Subject is { } subject)
             {
-                used = subject.Make(_history, node.Name, machine, node.Disk, process.Time, node.Kind == MemberKind.Witness);
+                used = subject.Make(
+                    _history,
+                    node.Name,
+                    machine,
+                    node.Disk,
+                    process.Time,
+                    node.Kind == MemberKind.Witness
+                );
                 node.Tested = used as TestedDiskMachine;
             }
 
-            GraftNode started = await GraftNode.StartAsync(options, seams, group => group == GraftNode.DefaultGroup ? used : OtherMachineOf(node, process, group), CancellationToken.None);
+            GraftNode started = await GraftNode.StartAsync(
+                options,
+                seams,
+                group => group == GraftNode.DefaultGroup ? used : OtherMachineOf(node, process, group),
+                CancellationToken.None
+            );
             (node.Node, node.State, node.Id) = (started, NodeState.Running, started.Id);
             Trace(node.Name, $"runs as {started.Id}");
             CheckNotes(node, started);
@@ -147,7 +176,10 @@ public sealed partial class NodeWorld
             }
             else if (node.State == NodeState.Running)
             {
-                _history.Require(started.Removed.IsCompleted, $"a node stops by itself only if it was removed: {node.Name}");
+                _history.Require(
+                    started.Removed.IsCompleted,
+                    $"a node stops by itself only if it was removed: {node.Name}"
+                );
                 Retire(node, "was asked to stop");
             }
         }
@@ -296,7 +328,10 @@ public sealed partial class NodeWorld
 
         // The node was killed so many times in a row that it never got past one slow entry. It fetches another node's
         // state on its own.
-        if (alarm.Message.Contains("Each time that it was applied the process ended", StringComparison.Ordinal) && node.StartCount > 3)
+        if (
+            alarm.Message.Contains("Each time that it was applied the process ended", StringComparison.Ordinal)
+            && node.StartCount > 3
+        )
         {
             Trace(node.Name, $"holds: {alarm.Message}");
             node.HasHeld = true;
@@ -304,7 +339,10 @@ public sealed partial class NodeWorld
         }
 
         // The node was killed again before it had that state.
-        if (node.HasHeld && alarm.Message.Contains("was found to be wrong before this node was started", StringComparison.Ordinal))
+        if (
+            node.HasHeld
+            && alarm.Message.Contains("was found to be wrong before this node was started", StringComparison.Ordinal)
+        )
         {
             Trace(node.Name, $"still holds: {alarm.Message}");
             return;
@@ -337,7 +375,12 @@ public sealed partial class NodeWorld
 
     private void OnTurnEnded(SimulatedProcess process)
     {
-        if (process is NodeProcess { Node: var node } && node.Process == process && process.State != ProcessState.Dead && node.Disk.HasDied)
+        if (
+            process is NodeProcess { Node: var node }
+            && node.Process == process
+            && process.State != ProcessState.Dead
+            && node.Disk.HasDied
+        )
         {
             Trace(node.Name, "died in a call to its disk");
             End(node, _faults.Chance(700), Around(_faults, TimeSpan.FromSeconds(1)));

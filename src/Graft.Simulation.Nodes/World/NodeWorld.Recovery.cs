@@ -28,7 +28,10 @@ public sealed partial class NodeWorld
         Trace("world", $"a recovery from a lost quorum: {survivor.Name} alone will be left");
         Array.ForEach(lost, node => StartAgain(node, node.StartCount));
         await DelayAsync(RecoveryTime);
-        List<(GraftClient Client, SimulatedProcess Process)> clients = [AddClient([.. all.Select(static node => node.Address)])];
+        List<(GraftClient Client, SimulatedProcess Process)> clients =
+        [
+            AddClient([.. all.Select(static node => node.Address)]),
+        ];
         await CallForAsync(RecoveryTime, clients);
         Array.ForEach(lost, node => Retire(node, "is lost for good"));
 
@@ -38,7 +41,16 @@ public sealed partial class NodeWorld
         _history.BeginRecovery();
         try
         {
-            ClusterRecovery.Recover(survivor.Disk, [], new RecoveryOptions { Groups = [GraftNode.DefaultGroup], AcceptsLoss = true, Drawn = _losses.NextUInt64() });
+            ClusterRecovery.Recover(
+                survivor.Disk,
+                [],
+                new RecoveryOptions
+                {
+                    Groups = [GraftNode.DefaultGroup],
+                    AcceptsLoss = true,
+                    Drawn = _losses.NextUInt64(),
+                }
+            );
         }
         catch (RecoveryRefusedException refused)
         {
@@ -49,7 +61,11 @@ public sealed partial class NodeWorld
 
         StartAgain(survivor, survivor.StartCount);
         await UntilAsync(() => Leads(survivor), $"{survivor.Name} leads after the recovery");
-        await InvokeOnAsync(survivor, async running => await running.Group().QueryAsync(default, ReadConsistency.Linearizable, RecoveryTime, CancellationToken.None));
+        await InvokeOnAsync(survivor, async running =>
+            await running
+                .Group()
+                .QueryAsync(default, ReadConsistency.Linearizable, RecoveryTime, CancellationToken.None)
+        );
         _history.EndRecovery(survivor.Machine!.Length);
 
         // Add new clients besides the one that still holds a lost session.

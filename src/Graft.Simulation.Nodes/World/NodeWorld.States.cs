@@ -12,8 +12,11 @@ public sealed partial class NodeWorld
     private readonly SeededRandom _stateFaults;
 
     private NodeFault? DrawStateFault() =>
-        !_settings.HasStateFaults || !_options.IsStateStored || _settings.Subject is not null
-            || !_stateFaults.Chance(StateFaultsPerMille) ? null
+        !_settings.HasStateFaults
+        || !_options.IsStateStored
+        || _settings.Subject is not null
+        || !_stateFaults.Chance(StateFaultsPerMille)
+            ? null
         : _stateFaults.Chance(500) ? NodeFault.StateError
         : NodeFault.StateRot;
 

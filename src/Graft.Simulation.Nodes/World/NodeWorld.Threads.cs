@@ -32,7 +32,8 @@ public sealed partial class NodeWorld
         await DelayAsync(_options.ElectionTimeout);
         _history.Require(
             _marks.GetValueOrDefault(LostLeader) == lost,
-            $"no node loses its leader while applications block their thread pools ({Describe()})");
+            $"no node loses its leader while applications block their thread pools ({Describe()})"
+        );
         _network.IsCalm = false;
     }
 }

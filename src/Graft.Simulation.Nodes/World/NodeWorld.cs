@@ -102,7 +102,10 @@ public sealed partial class NodeWorld
         Trace("world", "the second act");
         _isCalm = true;
         HealAll();
-        await UntilAsync(() => _nodes.TrueForAll(static node => node.IsRetired || node.Running is not null), "all nodes are up again");
+        await UntilAsync(
+            () => _nodes.TrueForAll(static node => node.IsRetired || node.Running is not null),
+            "all nodes are up again"
+        );
         if (_settings.Subject is { } rotten)
         {
             await RepairStatesAsync(rotten);
@@ -127,7 +130,11 @@ public sealed partial class NodeWorld
 
         if (_settings.Subject is { } subject)
         {
-            foreach (SimulatedNode node in Members.Where(static node => node is { Tested: not null, Kind: not MemberKind.Witness }).ToArray())
+            foreach (
+                SimulatedNode node in Members
+                    .Where(static node => node is { Tested: not null, Kind: not MemberKind.Witness })
+                    .ToArray()
+            )
             {
                 await InvokeOnAsync(node, async _ => await node.Tested!.ExamineAsync());
             }
@@ -146,7 +153,8 @@ public sealed partial class NodeWorld
     /// <summary>
     /// Returns a random duration that is usually below <c>mean</c>, and occasionally up to five times as long.
     /// </summary>
-    private static TimeSpan Around(SeededRandom random, TimeSpan mean) => random.Next(TimeSpan.Zero, random.Chance(150) ? mean * 5 : mean);
+    private static TimeSpan Around(SeededRandom random, TimeSpan mean) =>
+        random.Next(TimeSpan.Zero, random.Chance(150) ? mean * 5 : mean);
 
     private async Task UntilAsync(Func<bool> holds, string what)
     {
@@ -174,7 +182,12 @@ public sealed partial class NodeWorld
     {
         if (_settings.Trace is { } trace)
         {
-            trace(string.Create(CultureInfo.InvariantCulture, $"{_loop.Elapsed.TotalMilliseconds,10:0.000} {who,-8} {what}"));
+            trace(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{_loop.Elapsed.TotalMilliseconds, 10:0.000} {who, -8} {what}"
+                )
+            );
         }
     }
 }

@@ -8,7 +8,9 @@ internal sealed class NodeWorldOptions
 {
     // Faults of stored states are drawn separately (NodeWorld.DrawStateFault).
     private static readonly NodeFault[] Kinds =
-        [.. Enum.GetValues<NodeFault>().Where(static kind => kind < NodeFault.StateError)];
+    [
+        .. Enum.GetValues<NodeFault>().Where(static kind => kind < NodeFault.StateError),
+    ];
 
     // The lowest limit is less than one group's cache of old entries. In production, that would take a thousand groups.
     private static readonly long[] LowReceiveLimits = [64 << 10, 3 << 20, 4 << 20];
@@ -74,7 +76,11 @@ internal sealed class NodeWorldOptions
         HasGroups = random.Chance(350);
         Gathers = random.Chance(500);
         ReceivedBytesMax = random.Chance(500) ? LowReceiveLimits[random.Next(0, 2)] : 256 << 20;
-        Leave(HasGroups ? [NodeFault.Remove, NodeFault.Replace, NodeFault.Turnover] : [NodeFault.CreateGroup, NodeFault.DeleteGroup]);
+        Leave(
+            HasGroups
+                ? [NodeFault.Remove, NodeFault.Replace, NodeFault.Turnover]
+                : [NodeFault.CreateGroup, NodeFault.DeleteGroup]
+        );
 
         void Leave(params ReadOnlySpan<NodeFault> kinds)
         {
@@ -178,7 +184,9 @@ internal sealed class NodeWorldOptions
         return null;
     }
 
-    public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{Nodes} nodes, {Clients} clients, T {ElectionTimeout.TotalMilliseconds} ms, segments {SegmentBytes >> 10} KiB, cache {LogCacheBytes >> 10} KiB, payloads to {PayloadMax} B, snapshots at {SnapshotLogBytes} B, trailing {TrailingEntries}, late turns {LateTurns}‰ to {LateMax.TotalMilliseconds} ms, slow applies {SlowApplies}‰ to {SlowApplyMax.TotalMilliseconds} ms, snapshots in {SnapshotTimeMax.TotalMilliseconds} ms, faults each {FaultPause.TotalMilliseconds} ms, calls each {CallPause.TotalMilliseconds} ms, {OutstandingMax} at once, walls off by {WallErrorMax}, sessions {SessionLifetime}, comparisons each {CompareInterval.TotalMilliseconds} ms, states {(IsStateStored ? "on disks" : "in memory")}{(HasGroups ? ", more groups" : "")}{(HasRot ? ", one disk rots" : "")}{(Gathers ? ", threads gather" : "")}, {ReceivedBytesMax >> 10} KiB received, clocks off by {DriftMax / 1000.0}‰, flushes to {FlushTimeMax.TotalMilliseconds} ms, joins in {JoinTimeout.TotalSeconds} s, latency to {Network.LatencyMax.TotalMilliseconds} ms, slow {Network.SlowPerMille}‰ to {Network.SlowMax.TotalMilliseconds} ms, split {Network.SplitPerMille}‰; {string.Join(' ', Kinds.Where(kind => _weights[(int)kind] > 0).Select(kind => $"{kind} {_weights[(int)kind]}"))}");
+    public override string ToString() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Nodes} nodes, {Clients} clients, T {ElectionTimeout.TotalMilliseconds} ms, segments {SegmentBytes >> 10} KiB, cache {LogCacheBytes >> 10} KiB, payloads to {PayloadMax} B, snapshots at {SnapshotLogBytes} B, trailing {TrailingEntries}, late turns {LateTurns}‰ to {LateMax.TotalMilliseconds} ms, slow applies {SlowApplies}‰ to {SlowApplyMax.TotalMilliseconds} ms, snapshots in {SnapshotTimeMax.TotalMilliseconds} ms, faults each {FaultPause.TotalMilliseconds} ms, calls each {CallPause.TotalMilliseconds} ms, {OutstandingMax} at once, walls off by {WallErrorMax}, sessions {SessionLifetime}, comparisons each {CompareInterval.TotalMilliseconds} ms, states {(IsStateStored ? "on disks" : "in memory")}{(HasGroups ? ", more groups" : "")}{(HasRot ? ", one disk rots" : "")}{(Gathers ? ", threads gather" : "")}, {ReceivedBytesMax >> 10} KiB received, clocks off by {DriftMax / 1000.0}‰, flushes to {FlushTimeMax.TotalMilliseconds} ms, joins in {JoinTimeout.TotalSeconds} s, latency to {Network.LatencyMax.TotalMilliseconds} ms, slow {Network.SlowPerMille}‰ to {Network.SlowMax.TotalMilliseconds} ms, split {Network.SplitPerMille}‰; {string.Join(' ', Kinds.Where(kind => _weights[(int)kind] > 0).Select(kind => $"{kind} {_weights[(int)kind]}"))}"
+        );
 }

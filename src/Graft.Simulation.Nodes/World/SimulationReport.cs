@@ -5,9 +5,7 @@ namespace Graft.Simulation.Nodes;
 /// <summary>The results of running a <see cref="MachineSimulation"/> over a range of seeds.</summary>
 public sealed record SimulationReport
 {
-    internal SimulationReport()
-    {
-    }
+    internal SimulationReport() { }
 
     /// <summary>
     /// Whether the results that callers received fit a single order of all calls, all replicas behaved identically, and
@@ -40,18 +38,21 @@ public sealed record SimulationReport
     public override string ToString()
     {
         string sums = string.Create(
-            CultureInfo.InvariantCulture, $"{Seeds} seeds, {Simulated:hh\\:mm\\:ss} simulated, {Writes} writes and {Reads} reads answered, {Faults} faults");
+            CultureInfo.InvariantCulture,
+            $"{Seeds} seeds, {Simulated:hh\\:mm\\:ss} simulated, {Writes} writes and {Reads} reads answered, {Faults} faults"
+        );
         return IsLinearizable ? $"linearizable: {sums}" : $"NOT linearizable, seed {FailedSeed}: {Failure} ({sums})";
     }
 
-    internal SimulationReport With(NodeSeedReport seed) => new()
-    {
-        Failure = seed.Failure,
-        FailedSeed = seed.Failure is null ? null : seed.Seed,
-        Seeds = Seeds + 1,
-        Simulated = Simulated + seed.Simulated,
-        Writes = Writes + seed.Acknowledged,
-        Reads = Reads + seed.ReadsServed,
-        Faults = Faults + seed.Faults.Values.Sum(),
-    };
+    internal SimulationReport With(NodeSeedReport seed) =>
+        new()
+        {
+            Failure = seed.Failure,
+            FailedSeed = seed.Failure is null ? null : seed.Seed,
+            Seeds = Seeds + 1,
+            Simulated = Simulated + seed.Simulated,
+            Writes = Writes + seed.Acknowledged,
+            Reads = Reads + seed.ReadsServed,
+            Faults = Faults + seed.Faults.Values.Sum(),
+        };
 }

@@ -8,7 +8,13 @@ namespace Graft.Simulation.Nodes;
 /// <param name="state">The state that outlives the process.</param>
 /// <param name="pause">Delays an operation, to simulate a slow state machine.</param>
 /// <param name="write">Delays writing a snapshot, to simulate a large state.</param>
-internal sealed class StoredListMachine(CommandHistory history, string node, StoredState state, Func<Task> pause, Func<Task> write) : ListMachine(history, node, pause, write), IDiskStateMachine
+internal sealed class StoredListMachine(
+    CommandHistory history,
+    string node,
+    StoredState state,
+    Func<Task> pause,
+    Func<Task> write
+) : ListMachine(history, node, pause, write), IDiskStateMachine
 {
     private readonly Func<Task> _pause = pause;
 

@@ -10,7 +10,11 @@ namespace Graft.Simulation.Nodes;
 /// <param name="random">Decides which commits survive.</param>
 internal sealed class StoredState(SeededRandom random)
 {
-    private static readonly Content Nothing = new(0, LogIndex.Zero, ImmutableSortedDictionary.Create<string, byte[]>(StringComparer.Ordinal));
+    private static readonly Content Nothing = new(
+        0,
+        LogIndex.Zero,
+        ImmutableSortedDictionary.Create<string, byte[]>(StringComparer.Ordinal)
+    );
 
     // The first commit is durable. A state is a prefix of the history's list, so its length fully describes it.
     private readonly List<Content> _commits = [Nothing];
@@ -52,7 +56,9 @@ internal sealed class StoredState(SeededRandom random)
     internal void Commit(int length, StateCommit commit)
     {
         ThrowIfFaulty();
-        ImmutableSortedDictionary<string, byte[]>.Builder rows = (commit.ReplacesRows ? Nothing : Last).Rows.ToBuilder();
+        ImmutableSortedDictionary<string, byte[]>.Builder rows = (
+            commit.ReplacesRows ? Nothing : Last
+        ).Rows.ToBuilder();
         foreach (StateRow row in commit.Rows)
         {
             string key = Convert.ToHexString(row.Key.Span);

@@ -16,9 +16,7 @@ public sealed class CoreDisk
     private (LogIndex Index, Membership Membership) _membershipAtStart = (LogIndex.Zero, Membership.Empty);
 
     /// <summary>Creates an empty disk.</summary>
-    public CoreDisk()
-    {
-    }
+    public CoreDisk() { }
 
     /// <summary>Creates the disk of an initial member of a new cluster.</summary>
     public CoreDisk(Membership founding)
@@ -88,7 +86,13 @@ public sealed class CoreDisk
     {
         if (kept > 0)
         {
-            TakeEffect(new DiskWrite(_pending[0].Order, _pending[0].Entries[..Math.Min(kept, _pending[0].Entries.Length)], _pending[0].Install));
+            TakeEffect(
+                new DiskWrite(
+                    _pending[0].Order,
+                    _pending[0].Entries[..Math.Min(kept, _pending[0].Entries.Length)],
+                    _pending[0].Install
+                )
+            );
         }
 
         _pending.Clear();
@@ -137,7 +141,12 @@ public sealed class CoreDisk
     public void LoseLog()
     {
         _entries.Clear();
-        (HardState, Snapshot, LogStart, _membershipAtStart) = (default, null, EntryId.Zero, (LogIndex.Zero, Membership.Empty));
+        (HardState, Snapshot, LogStart, _membershipAtStart) = (
+            default,
+            null,
+            EntryId.Zero,
+            (LogIndex.Zero, Membership.Empty)
+        );
         Lost = new LostEntries(null);
     }
 
@@ -180,7 +189,11 @@ public sealed class CoreDisk
     public RestoredState Restore()
     {
         Incarnation = new Incarnation(Incarnation.Value + 1);
-        if (Snapshot is { Snapshot: var newest } && newest.Last != LogStart && Find(newest.Last.Index)?.Id != newest.Last)
+        if (
+            Snapshot is { Snapshot: var newest }
+            && newest.Last != LogStart
+            && Find(newest.Last.Index)?.Id != newest.Last
+        )
         {
             _entries.Clear();
             LogStart = newest.Last;
@@ -188,7 +201,10 @@ public sealed class CoreDisk
         }
 
         ImmutableArray<TermRun>.Builder runs = ImmutableArray.CreateBuilder<TermRun>();
-        ImmutableArray<(LogIndex, Membership)>.Builder memberships = ImmutableArray.CreateBuilder<(LogIndex, Membership)>();
+        ImmutableArray<(LogIndex, Membership)>.Builder memberships = ImmutableArray.CreateBuilder<(
+            LogIndex,
+            Membership
+        )>();
         foreach (LogEntry entry in _entries)
         {
             if (runs.Count > 0 && runs[^1].Term == entry.Id.Term)

@@ -23,7 +23,12 @@ public sealed class CoreNode
     /// <param name="options">Returns the core's options for the given incarnation.</param>
     /// <param name="now">The current time on the node's clock.</param>
     /// <param name="onApplied">Called for every applied entry, including those reapplied after a restart.</param>
-    public CoreNode(CoreDisk disk, Func<Incarnation, RaftOptions> options, Instant now, Action<CoreNode, LogEntry>? onApplied = null)
+    public CoreNode(
+        CoreDisk disk,
+        Func<Incarnation, RaftOptions> options,
+        Instant now,
+        Action<CoreNode, LogEntry>? onApplied = null
+    )
     {
         ArgumentNullException.ThrowIfNull(disk);
         ArgumentNullException.ThrowIfNull(options);
@@ -119,7 +124,14 @@ public sealed class CoreNode
         {
             for (int i = 0; i < payloads.Length; i++)
             {
-                Store(new LogEntry(new EntryId(proposal.First.Term, proposal.First.Index + (ulong)i), payloads[i], bytes, null));
+                Store(
+                    new LogEntry(
+                        new EntryId(proposal.First.Term, proposal.First.Index + (ulong)i),
+                        payloads[i],
+                        bytes,
+                        null
+                    )
+                );
             }
         }
 
@@ -259,7 +271,9 @@ public sealed class CoreNode
     /// <returns>False if all writes completed.</returns>
     public bool RefuseWrites(int kept, Instant now)
     {
-        while (Disk.Pending.Count > 0 && (!Disk.Pending[0].HasCommands || Disk.Pending.Any(static write => write.IsDone)))
+        while (
+            Disk.Pending.Count > 0 && (!Disk.Pending[0].HasCommands || Disk.Pending.Any(static write => write.IsDone))
+        )
         {
             CompleteWrite(0, now);
         }
@@ -321,13 +335,22 @@ public sealed class CoreNode
     public bool TakeSnapshot(ulong trailing, Instant now)
     {
         LogIndex applied = State.Applied;
-        if (applied <= (Disk.Snapshot?.Snapshot.Last.Index ?? LogIndex.Zero) || !Core.Log.Contains(applied) || Disk.Pending.Any(write => write.Install is not null))
+        if (
+            applied <= (Disk.Snapshot?.Snapshot.Last.Index ?? LogIndex.Zero)
+            || !Core.Log.Contains(applied)
+            || Disk.Pending.Any(write => write.Install is not null)
+        )
         {
             return false;
         }
 
         Membership membership = Core.MembershipAt(applied, out LogIndex appendedAt);
-        var snapshot = new Snapshot(new EntryId(Core.Log.TermAt(applied), applied), membership, appendedAt, Bytes: 1 << 16);
+        var snapshot = new Snapshot(
+            new EntryId(Core.Log.TermAt(applied), applied),
+            membership,
+            appendedAt,
+            Bytes: 1 << 16
+        );
         Disk.Save(new SnapshotImage(snapshot, State));
         Core.SnapshotTaken(snapshot, now);
         if (applied.Value > trailing)
@@ -397,7 +420,9 @@ public sealed class CoreNode
         // positions.
         while (offset > (ulong)_log.Count)
         {
-            _log.Add(new LogEntry(new EntryId(new Term(ulong.MaxValue), _logStart.Index + (ulong)_log.Count + 1), 0, 0, null));
+            _log.Add(
+                new LogEntry(new EntryId(new Term(ulong.MaxValue), _logStart.Index + (ulong)_log.Count + 1), 0, 0, null)
+            );
         }
 
         if (offset == (ulong)_log.Count)

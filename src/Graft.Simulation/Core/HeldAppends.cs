@@ -28,8 +28,10 @@ internal sealed class HeldAppends
     }
 
     internal bool Holds(in Message message) =>
-        IsActive && message.Kind == MessageKind.AppendEntries
-        && message.From.Value == (ulong)From && message.To.Value == (ulong)To;
+        IsActive
+        && message.Kind == MessageKind.AppendEntries
+        && message.From.Value == (ulong)From
+        && message.To.Value == (ulong)To;
 
     internal void End()
     {

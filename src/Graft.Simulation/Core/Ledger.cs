@@ -81,7 +81,12 @@ internal sealed class Ledger
             _ids.Add(entry.Id);
         }
 
-        Violation.Unless(_ids[position] == entry.Id, "all nodes apply the same entry at one index", _ids[position], (node, entry));
+        Violation.Unless(
+            _ids[position] == entry.Id,
+            "all nodes apply the same entry at one index",
+            _ids[position],
+            (node, entry)
+        );
         if (isWitness)
         {
             return;
@@ -89,17 +94,28 @@ internal sealed class Ledger
 
         if (position < _payloads.Count)
         {
-            Violation.Unless(_payloads[position] == entry.Payload, "all nodes apply the same payload at one index", _payloads[position], (node, entry));
+            Violation.Unless(
+                _payloads[position] == entry.Payload,
+                "all nodes apply the same payload at one index",
+                _payloads[position],
+                (node, entry)
+            );
             return;
         }
 
         Violation.Unless(position == _payloads.Count, "payloads are applied without a gap", entry, _payloads.Count);
-        Violation.Unless(entry.Payload < (ulong)_proposed.Count, "only what was proposed is applied", entry, _proposed.Count);
+        Violation.Unless(
+            entry.Payload < (ulong)_proposed.Count,
+            "only what was proposed is applied",
+            entry,
+            _proposed.Count
+        );
         Violation.Unless(
             entry.Payload == 0 || _proposed[(int)entry.Payload] == entry.Id,
             "a payload is applied where its proposer was told, or nowhere",
             entry.Payload == 0 ? default : _proposed[(int)entry.Payload],
-            (node, entry));
+            (node, entry)
+        );
         _payloads.Add(entry.Payload);
         _state = _state.Apply(entry);
         _digests.Add(_state.Digest);
@@ -114,8 +130,18 @@ internal sealed class Ledger
         }
 
         int position = (int)(state.Applied.Value - 1);
-        Violation.Unless(position < _digests.Count, "no state is ahead of what was applied", (node, state), _digests.Count);
-        Violation.Unless(_digests[position] == state.Digest, "states at one index are equal", (node, state), _digests[position]);
+        Violation.Unless(
+            position < _digests.Count,
+            "no state is ahead of what was applied",
+            (node, state),
+            _digests.Count
+        );
+        Violation.Unless(
+            _digests[position] == state.Digest,
+            "states at one index are equal",
+            (node, state),
+            _digests[position]
+        );
     }
 
     /// <summary>Records that a write was acknowledged to a client, and so must stay at this index forever.</summary>
@@ -129,7 +155,12 @@ internal sealed class Ledger
     /// <summary>Records and checks a read that is served at applied index <paramref name="served"/>.</summary>
     internal void RecordRead(NodeId node, in OpenRead read, in ReadResult result, LogIndex served)
     {
-        Violation.Unless(result.Index >= read.Floor, "a read sees what was committed before it began", (node, result), read);
+        Violation.Unless(
+            result.Index >= read.Floor,
+            "a read sees what was committed before it began",
+            (node, result),
+            read
+        );
         Violation.Unless(served >= result.Index, "a read is served once its index is applied", (node, result), served);
         ReadsServed++;
     }

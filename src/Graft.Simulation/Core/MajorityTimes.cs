@@ -21,6 +21,9 @@ internal sealed class MajorityTimes
     internal void Record(int from, int to, bool isOpen, long time)
     {
         ref long since = ref _openSince[(from * World.SlotsMax) + to];
-        since = !isOpen ? long.MaxValue : since == long.MaxValue ? time : since;
+        since =
+            !isOpen ? long.MaxValue
+            : since == long.MaxValue ? time
+            : since;
     }
 }

@@ -64,7 +64,10 @@ public static class PromiseCheck
 
     private static void CheckVote(in Message message, NodeId candidate, CoreDisk disk) =>
         Invariant.Check(
-            disk.HardState.Term > message.Term || disk.HardState.VotedFor == candidate, disk.HardState, message);
+            disk.HardState.Term > message.Term || disk.HardState.VotedFor == candidate,
+            disk.HardState,
+            message
+        );
 
     private static void CheckHolds(in Message message, EntryId entry, CoreDisk disk)
     {

@@ -108,51 +108,58 @@ internal sealed class SwarmOptions
         return options;
     }
 
-    internal RaftOptions ForCore(NodeId node, Incarnation incarnation) => new()
-    {
-        Cluster = World.Cluster,
-        Node = node,
-        Incarnation = incarnation,
-        Seed = unchecked((Seed * 0x9E3779B97F4A7C15) ^ (node.Value << 32) ^ incarnation.Value),
-        ElectionTimeout = ElectionTimeout,
-        HeartbeatInterval = Heartbeat,
-        ClockDriftPerMille = DriftPerMille,
-        MessageBytesMax = MessageBytesMax,
-        MessageEntriesMax = MessageEntriesMax,
-        WindowMessagesMax = WindowMessagesMax,
-        WindowBytesMax = WindowBytesMax,
-        WindowEntriesMax = WindowEntriesMax,
-        EntryBytesMax = EntryBytesMax,
-        UncommittedBytesMax = Math.Max(EntryBytesMax, 64L << 20),
-        UncommittedEntriesMax = UncommittedEntriesMax,
-        ReadsPendingMax = ReadsPendingMax,
-        CommitNoticeDelay = NoticeDelay,
-        SnapshotStallTimeout = SnapshotStall,
-        DiskStallTimeout = DiskStall,
-        RestAfter = RestAfter,
-    };
+    internal RaftOptions ForCore(NodeId node, Incarnation incarnation) =>
+        new()
+        {
+            Cluster = World.Cluster,
+            Node = node,
+            Incarnation = incarnation,
+            Seed = unchecked((Seed * 0x9E3779B97F4A7C15) ^ (node.Value << 32) ^ incarnation.Value),
+            ElectionTimeout = ElectionTimeout,
+            HeartbeatInterval = Heartbeat,
+            ClockDriftPerMille = DriftPerMille,
+            MessageBytesMax = MessageBytesMax,
+            MessageEntriesMax = MessageEntriesMax,
+            WindowMessagesMax = WindowMessagesMax,
+            WindowBytesMax = WindowBytesMax,
+            WindowEntriesMax = WindowEntriesMax,
+            EntryBytesMax = EntryBytesMax,
+            UncommittedBytesMax = Math.Max(EntryBytesMax, 64L << 20),
+            UncommittedEntriesMax = UncommittedEntriesMax,
+            ReadsPendingMax = ReadsPendingMax,
+            CommitNoticeDelay = NoticeDelay,
+            SnapshotStallTimeout = SnapshotStall,
+            DiskStallTimeout = DiskStall,
+            RestAfter = RestAfter,
+        };
 
     public override string ToString()
     {
         var text = new StringBuilder();
         text.Append(
             CultureInfo.InvariantCulture,
-            $"voters={Voters} learners={Learners} witnesses={Witnesses} T={Ms(ElectionTimeout)} heartbeat={Ms(Heartbeat)} notice={Ms(NoticeDelay)} rest={(RestAfter is null ? "never" : Ms(RestAfter))}");
+            $"voters={Voters} learners={Learners} witnesses={Witnesses} T={Ms(ElectionTimeout)} heartbeat={Ms(Heartbeat)} notice={Ms(NoticeDelay)} rest={(RestAfter is null ? "never" : Ms(RestAfter))}"
+        );
         text.Append(
             CultureInfo.InvariantCulture,
-            $" drift={DriftPerMille}‰ message={MessageEntriesMax}e/{MessageBytesMax}B window={WindowMessagesMax}m/{WindowEntriesMax}e/{WindowBytesMax}B");
+            $" drift={DriftPerMille}‰ message={MessageEntriesMax}e/{MessageBytesMax}B window={WindowMessagesMax}m/{WindowEntriesMax}e/{WindowBytesMax}B"
+        );
         text.Append(
             CultureInfo.InvariantCulture,
-            $" entry={EntryBytesMax}B uncommitted={UncommittedEntriesMax} reads={ReadsPendingMax} snapshotStall={Ms(SnapshotStall)} diskStall={Ms(DiskStall)}");
+            $" entry={EntryBytesMax}B uncommitted={UncommittedEntriesMax} reads={ReadsPendingMax} snapshotStall={Ms(SnapshotStall)} diskStall={Ms(DiskStall)}"
+        );
         text.Append(
             CultureInfo.InvariantCulture,
-            $" latency={Ms(Latency)}+{JitterPercent}% loss={LossPerMille}‰ dup={DuplicatePerMille}‰ late={LatePerTenThousand}‱ stray={MisdeliverPerTenThousand}‱ reorder={IsReordering}");
+            $" latency={Ms(Latency)}+{JitterPercent}% loss={LossPerMille}‰ dup={DuplicatePerMille}‰ late={LatePerTenThousand}‱ stray={MisdeliverPerTenThousand}‱ reorder={IsReordering}"
+        );
         text.Append(
             CultureInfo.InvariantCulture,
-            $" disk={Ms(DiskLatency)}{(IsDiskReordering ? " unordered" : "")}{(FillsDisks ? " full at times" : "")} batched={BatchedPerMille}‰ slowLoad={SlowLoadPerMille}‰ lateTick={LateTickPerMille}‰");
+            $" disk={Ms(DiskLatency)}{(IsDiskReordering ? " unordered" : "")}{(FillsDisks ? " full at times" : "")} batched={BatchedPerMille}‰ slowLoad={SlowLoadPerMille}‰ lateTick={LateTickPerMille}‰"
+        );
         text.Append(
             CultureInfo.InvariantCulture,
-            $" clients={Ms(ClientInterval)} payload={PayloadBytes}B readShare={ReadPercent}% nemesis={Ms(NemesisInterval)} downMax={DownMax} faults=[");
+            $" clients={Ms(ClientInterval)} payload={PayloadBytes}B readShare={ReadPercent}% nemesis={Ms(NemesisInterval)} downMax={DownMax} faults=["
+        );
         string gap = "";
         foreach (FaultKind kind in Enum.GetValues<FaultKind>())
         {
@@ -167,7 +174,9 @@ internal sealed class SwarmOptions
     }
 
     private static string Ms(TimeSpan? span) =>
-        span is { } value ? string.Create(CultureInfo.InvariantCulture, $"{value.TotalMilliseconds:0.###}ms") : "default";
+        span is { } value
+            ? string.Create(CultureInfo.InvariantCulture, $"{value.TotalMilliseconds:0.###}ms")
+            : "default";
 
     private void DrawCluster(SeededRandom random)
     {
@@ -263,5 +272,6 @@ internal sealed class SwarmOptions
 
     private static bool IsOn(SeededRandom random) => random.Chance(650);
 
-    private static int Pick(SeededRandom random, params ReadOnlySpan<int> choices) => choices[random.Next(0, choices.Length - 1)];
+    private static int Pick(SeededRandom random, params ReadOnlySpan<int> choices) =>
+        choices[random.Next(0, choices.Length - 1)];
 }

@@ -9,7 +9,12 @@ internal static class Violation
 {
     /// <exception cref="InvariantViolationException"><paramref name="holds"/> is false.</exception>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    internal static void Unless<TLeft, TRight>([DoesNotReturnIf(false)] bool holds, string rule, TLeft left, TRight right)
+    internal static void Unless<TLeft, TRight>(
+        [DoesNotReturnIf(false)] bool holds,
+        string rule,
+        TLeft left,
+        TRight right
+    )
     {
         if (!holds)
         {

@@ -101,7 +101,11 @@ public sealed partial class World
             hasWitness |= node.IsWitness;
             _isChosen[node.Slot] = takesAll || IsJoining(node, ruling) || !HasQuorums(ruling) || !IsAnybodyElectable();
             List<SimNode> chosen = _nodes.FindAll(other => _isChosen[other.Slot] && !other.IsDamaged);
-            Demand(!IsWholeMajority(chosen, ruling) || IsAnybodyElectable(), "a whole majority with everything confirmed can elect one of its own", null);
+            Demand(
+                !IsWholeMajority(chosen, ruling) || IsAnybodyElectable(),
+                "a whole majority with everything confirmed can elect one of its own",
+                null
+            );
         }
 
         Demand(IsAnybodyElectable(), "with everything healed somebody can be elected", null);
@@ -129,7 +133,8 @@ public sealed partial class World
         {
             foreach (SimNode chosen in _nodes)
             {
-                _isChosen[node.Slot] |= _isChosen[chosen.Slot]
+                _isChosen[node.Slot] |=
+                    _isChosen[chosen.Slot]
                     && chosen.Host?.Core.Membership.Find(node.Id) is { Role: MemberRole.Joining };
             }
         }
@@ -152,7 +157,12 @@ public sealed partial class World
         var ruling = new List<Membership>();
         foreach (SimNode node in _nodes)
         {
-            if (node.Host is { Core: var core } && core.MembershipIndex >= committed && !core.Membership.Members.IsEmpty && !ruling.Contains(core.Membership))
+            if (
+                node.Host is { Core: var core }
+                && core.MembershipIndex >= committed
+                && !core.Membership.Members.IsEmpty
+                && !ruling.Contains(core.Membership)
+            )
             {
                 ruling.Add(core.Membership);
             }
@@ -177,7 +187,8 @@ public sealed partial class World
 
     private bool HasQuorums(List<Membership> ruling)
     {
-        bool Counts(NodeId id) => _nodes[(int)id.Value] is { IsDamaged: false, IsUp: true } node && _isChosen[node.Slot];
+        bool Counts(NodeId id) =>
+            _nodes[(int)id.Value] is { IsDamaged: false, IsUp: true } node && _isChosen[node.Slot];
         foreach (Membership membership in ruling)
         {
             if (!HasQuorum(membership.IncomingVoters, Counts) || !HasQuorum(membership.OutgoingVoters, Counts))
@@ -194,7 +205,16 @@ public sealed partial class World
     private void Break(SimNode node, bool hasWitness)
     {
         int harm = _random.Acts.Next(0, hasWitness ? 1 : 3);
-        Trace(node.Slot, harm switch { 0 => "stays down", 1 => "stays cut off", 2 => "stays deaf", _ => "stays mute" });
+        Trace(
+            node.Slot,
+            harm switch
+            {
+                0 => "stays down",
+                1 => "stays cut off",
+                2 => "stays deaf",
+                _ => "stays mute",
+            }
+        );
         if (harm == 0)
         {
             Crash(node, -1);
@@ -227,11 +247,17 @@ public sealed partial class World
 
         RaftCore core = host.Core;
         LogIndex settled = core.MembershipIndex > core.CommitIndex ? core.MembershipIndex.Previous : core.CommitIndex;
-        bool mayStand = core.Membership.Find(node.Id) is { IsVoter: true } || core.MembershipAt(settled, out _).Find(node.Id) is { IsVoter: true };
+        bool mayStand =
+            core.Membership.Find(node.Id) is { IsVoter: true }
+            || core.MembershipAt(settled, out _).Find(node.Id) is { IsVoter: true };
         EntryId last = core.Log.Last;
         bool Grants(NodeId id) =>
-            _nodes[(int)id.Value] is { IsDamaged: false, Host: { } voter } other && _isChosen[other.Slot] && last.IsAtLeastAsUpToDateAs(voter.Core.Log.Last);
-        return mayStand && HasQuorum(core.Membership.IncomingVoters, Grants) && HasQuorum(core.Membership.OutgoingVoters, Grants);
+            _nodes[(int)id.Value] is { IsDamaged: false, Host: { } voter } other
+            && _isChosen[other.Slot]
+            && last.IsAtLeastAsUpToDateAs(voter.Core.Log.Last);
+        return mayStand
+            && HasQuorum(core.Membership.IncomingVoters, Grants)
+            && HasQuorum(core.Membership.OutgoingVoters, Grants);
     }
 
     private SimNode? TheLeader()
@@ -239,7 +265,11 @@ public sealed partial class World
         SimNode? found = null;
         foreach (SimNode node in _nodes)
         {
-            if (node.IsLeader && _isChosen[node.Slot] && (found is null || node.Host!.Core.Term > found.Host!.Core.Term))
+            if (
+                node.IsLeader
+                && _isChosen[node.Slot]
+                && (found is null || node.Host!.Core.Term > found.Host!.Core.Term)
+            )
             {
                 found = node;
             }
@@ -255,7 +285,11 @@ public sealed partial class World
         {
             // Measure from the last time there was a leader, which may have removed itself by finishing a membership
             // change.
-            Demand(_time - Math.Max(_act.Began, _act.LastLed) <= 25 * _t, "a healed majority has a leader within 25 election timeouts", null);
+            Demand(
+                _time - Math.Max(_act.Began, _act.LastLed) <= 25 * _t,
+                "a healed majority has a leader within 25 election timeouts",
+                null
+            );
             return;
         }
 
@@ -321,7 +355,10 @@ public sealed partial class World
     {
         _act.RecordProgress(progress, _time);
         Demand(
-            _time - _act.Progress.At <= 40 * _t, "a healed cluster converges, and moves at least every 40 election timeouts until it has", unrest);
+            _time - _act.Progress.At <= 40 * _t,
+            "a healed cluster converges, and moves at least every 40 election timeouts until it has",
+            unrest
+        );
         Demand(_time - _act.Began <= 5000 * _t, "a healed cluster converges some time", unrest);
     }
 
@@ -356,7 +393,11 @@ public sealed partial class World
         {
             if (node.Host is { } up)
             {
-                progress += up.Core.Term.Value + up.State.Applied.Value + up.Core.DurableIndex.Value + ((ulong)node.Fetch.Bytes / 1024);
+                progress +=
+                    up.Core.Term.Value
+                    + up.State.Applied.Value
+                    + up.Core.DurableIndex.Value
+                    + ((ulong)node.Fetch.Bytes / 1024);
             }
         }
 
@@ -392,25 +433,31 @@ public sealed partial class World
             }
         }
 
-        return status.ReadsPending > 0 || status.TransferTarget is not null ? $"{leader.Id} has reads or a transfer in progress" : null;
+        return status.ReadsPending > 0 || status.TransferTarget is not null
+            ? $"{leader.Id} has reads or a transfer in progress"
+            : null;
     }
 
     private static string? FindLag(CoreNode leader, SimNode node, CoreNode host) =>
         host.Core.CommitIndex != leader.Core.CommitIndex || host.State.Applied != leader.Core.CommitIndex
             ? $"{node.Id} has committed {host.Core.CommitIndex} and applied {host.State.Applied}, its leader {leader.Core.CommitIndex}"
-            : host.Core.DurableIndex != leader.Core.Log.Last.Index || node.Disk.Pending.Count > 0
+        : host.Core.DurableIndex != leader.Core.Log.Last.Index || node.Disk.Pending.Count > 0
             ? $"{node.Id} has {host.Core.DurableIndex} durable and {node.Disk.Pending.Count} writes pending"
-            : host.Core.IsRepairing ? $"{node.Id} repairs"
-            : node.Reads.Count > 0 ? $"{node.Id} has reads in progress"
-            : host.Wanted is not null ? $"{node.Id} waits for a snapshot"
-            : null;
+        : host.Core.IsRepairing ? $"{node.Id} repairs"
+        : node.Reads.Count > 0 ? $"{node.Id} has reads in progress"
+        : host.Wanted is not null ? $"{node.Id} waits for a snapshot"
+        : null;
 
     // Neither removed nodes that keep running nor members that return with a higher term may disrupt the current
     // leader.
     private void AwaitStability()
     {
         SimNode leader = _nodes[_act.Settled.Slot];
-        Demand(leader.IsLeader && leader.Host!.Core.Term == _act.Settled.Term, "once all is at rest nobody is deposed", _act.Settled.Term.ToString());
+        Demand(
+            leader.IsLeader && leader.Host!.Core.Term == _act.Settled.Term,
+            "once all is at rest nobody is deposed",
+            _act.Settled.Term.ToString()
+        );
         if (_time - _act.Began < 10 * _t)
         {
             return;
@@ -428,7 +475,8 @@ public sealed partial class World
             leader.Host!.State.Applied >= _act.Written && leader.Host.State.Applied >= _ledger.HighestAcknowledged,
             "what was acknowledged is there in the end",
             leader.Host.State,
-            (_act.Written, _ledger.HighestAcknowledged));
+            (_act.Written, _ledger.HighestAcknowledged)
+        );
         _act.IsOver = !TryStartNextScenario();
     }
 
@@ -446,9 +494,11 @@ public sealed partial class World
         foreach (SimNode node in _nodes)
         {
             text.Append('\n').Append("    ");
-            text.Append(node.Host is { } host
-                ? $"{node.Id}{(_isChosen[node.Slot] ? "" : " (not healed)")} {host.Core.Role} {host.Core.Term} log {host.Core.Log.Last} durable {host.Core.DurableIndex} commit {host.Core.CommitIndex} applied {host.State.Applied} [{host.Core.Membership}]{(node.IsDamaged ? " damaged" : "")} {host.Core.Status(Now(node)).Explain()}"
-                : $"{node.Id} {(node.IsWiped ? "destroyed" : node.IsRetired ? "retired" : "down")}, disk ends at {node.Disk.Last}");
+            text.Append(
+                node.Host is { } host
+                    ? $"{node.Id}{(_isChosen[node.Slot] ? "" : " (not healed)")} {host.Core.Role} {host.Core.Term} log {host.Core.Log.Last} durable {host.Core.DurableIndex} commit {host.Core.CommitIndex} applied {host.State.Applied} [{host.Core.Membership}]{(node.IsDamaged ? " damaged" : "")} {host.Core.Status(Now(node)).Explain()}"
+                    : $"{node.Id} {(node.IsWiped ? "destroyed" : node.IsRetired ? "retired" : "down")}, disk ends at {node.Disk.Last}"
+            );
         }
 
         return text.ToString();

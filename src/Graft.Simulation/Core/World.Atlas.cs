@@ -96,7 +96,10 @@ public sealed partial class World
         {
             ulong lost = 1 + _random.Nemesis.NextBelow(_random.Nemesis.Chance(500) ? Math.Min(held, 5) : held);
             bool isMarkKnown = _random.Nemesis.Chance(500);
-            Trace(node.Slot, $"the last {lost} entries of its log have rotted{(isMarkKnown ? "" : ", and the mark of what it acknowledged")}");
+            Trace(
+                node.Slot,
+                $"the last {lost} entries of its log have rotted{(isMarkKnown ? "" : ", and the mark of what it acknowledged")}"
+            );
             disk.Rot(new LogIndex(disk.Last.Index.Value - lost), isMarkKnown);
             _tally.Hit(FaultKind.Rot);
         }

@@ -25,7 +25,13 @@ public sealed partial class World
 
         // Nodes only quiesce if there are no requests for a while.
         long lull = _options.RestAfter is not null && _random.Watches.Chance(15) ? _t * _random.Watches.Next(2, 20) : 0;
-        _queue.Add(_time + 1 + lull + Exponential(_random.Clients, _options.ClientInterval.Ticks), EventKind.Client, 0, 0, 0);
+        _queue.Add(
+            _time + 1 + lull + Exponential(_random.Clients, _options.ClientInterval.Ticks),
+            EventKind.Client,
+            0,
+            0,
+            0
+        );
         if (_time < _quietUntil || _random.Clients.NextBelow(100) < (ulong)_options.ReadPercent)
         {
             CallRead(PickReader());
@@ -65,7 +71,9 @@ public sealed partial class World
             }
         }
 
-        return count == 0 || _random.Clients.Chance(50) ? PickUp(_random.Clients) : _candidates[_random.Clients.Next(0, count - 1)];
+        return count == 0 || _random.Clients.Chance(50)
+            ? PickUp(_random.Clients)
+            : _candidates[_random.Clients.Next(0, count - 1)];
     }
 
     private int PickReader() => _random.Clients.Chance(500) ? PickLeader() : PickUp(_random.Clients);
@@ -104,7 +112,10 @@ public sealed partial class World
         RaftCore core = host.Core;
         Membership current = core.Membership;
         MembershipChange change = isTurnover ? DrawTurnover(current) : MembershipChange.None;
-        int edits = isTurnover ? 0 : _random.Nemesis.Chance(600) ? 1 : _random.Nemesis.Next(1, 4);
+        int edits =
+            isTurnover ? 0
+            : _random.Nemesis.Chance(600) ? 1
+            : _random.Nemesis.Next(1, 4);
         for (int i = 0; i < edits; i++)
         {
             change = DrawEdit(current, change);
@@ -129,7 +140,8 @@ public sealed partial class World
                 core.Log.TermAt(core.CommitIndex) == core.Term,
                 "no change of members before a commit in the leader's own term",
                 core.Term,
-                core.CommitIndex);
+                core.CommitIndex
+            );
         }
         else
         {
@@ -192,11 +204,16 @@ public sealed partial class World
         switch (_random.Nemesis.Next(0, 9))
         {
             case 0 or 1:
-                return current.IncomingVoters.Length < 9 && PickOutsider(current, change, false) is { } voter ? change.Add(voter.Id) : change;
+                return current.IncomingVoters.Length < 9 && PickOutsider(current, change, false) is { } voter
+                    ? change.Add(voter.Id)
+                    : change;
             case 2:
-                return members.Length < 11 && PickOutsider(current, change, false) is { } learner ? change.AddLearner(learner.Id) : change;
+                return members.Length < 11 && PickOutsider(current, change, false) is { } learner
+                    ? change.AddLearner(learner.Id)
+                    : change;
             case 3:
-                return _options.Witnesses > 0 && members.Length < 9 && PickOutsider(current, change, true) is { } witness
+                return
+                    _options.Witnesses > 0 && members.Length < 9 && PickOutsider(current, change, true) is { } witness
                     ? change.AddWitness(witness.Id)
                     : change;
             case 4 or 5:
@@ -263,8 +280,13 @@ public sealed partial class World
     {
         foreach (SimNode node in _nodes)
         {
-            if (node.IsUp && node.IsWitness == isWitness && !current.Contains(node.Id) && !IsEdited(change, node.Id)
-                && _random.Nemesis.Chance(700))
+            if (
+                node.IsUp
+                && node.IsWitness == isWitness
+                && !current.Contains(node.Id)
+                && !IsEdited(change, node.Id)
+                && _random.Nemesis.Chance(700)
+            )
             {
                 return node;
             }
@@ -289,7 +311,13 @@ public sealed partial class World
         }
         else
         {
-            _queue.Add(_time + (long)_random.Nemesis.NextBelow((ulong)(_t * 20)), EventKind.Restart, node.Slot, node.Life, 0);
+            _queue.Add(
+                _time + (long)_random.Nemesis.NextBelow((ulong)(_t * 20)),
+                EventKind.Restart,
+                node.Slot,
+                node.Life,
+                0
+            );
         }
 
         return node;

@@ -89,7 +89,13 @@ public sealed partial class World
             CallNode(follower.Slot, EventKind.TakeSnapshot, 0);
             if (Down < _options.DownMax)
             {
-                _queue.Add(_time + Span(1, _t / 2), EventKind.CrashNow, follower.Slot, follower.Life, (ulong)Span(1, _t));
+                _queue.Add(
+                    _time + Span(1, _t / 2),
+                    EventKind.CrashNow,
+                    follower.Slot,
+                    follower.Life,
+                    (ulong)Span(1, _t)
+                );
             }
         }
     }
@@ -118,7 +124,13 @@ public sealed partial class World
         HealLater(length);
         if (_random.Nemesis.Chance(300))
         {
-            _queue.Add(_time + length + Span(1, _t), EventKind.CrashNow, follower.Slot, follower.Life, (ulong)Span(1, _t));
+            _queue.Add(
+                _time + length + Span(1, _t),
+                EventKind.CrashNow,
+                follower.Slot,
+                follower.Life,
+                (ulong)Span(1, _t)
+            );
         }
     }
 
@@ -150,7 +162,13 @@ public sealed partial class World
             // The earliest time at which a node that keeps its promise may campaign. Random timeouts would usually be
             // later.
             long drift = _t * _options.DriftPerMille / 1000;
-            _queue.Add(_time + _t + drift + (_options.Latency.Ticks * 3) + (_t / 50), EventKind.Campaign, follower.Slot, follower.Life, 0);
+            _queue.Add(
+                _time + _t + drift + (_options.Latency.Ticks * 3) + (_t / 50),
+                EventKind.Campaign,
+                follower.Slot,
+                follower.Life,
+                0
+            );
         }
 
         StartReads(leader, _t * 3);
@@ -302,7 +320,13 @@ public sealed partial class World
 
         StartReads(follower, _t * 2);
         ClogInto(follower.Slot, Span(_t / 10, _t * 3 / 4));
-        _queue.Add(_time + Span(_t / 50, _t / 5), EventKind.CrashNow, follower.Slot, follower.Life, (ulong)Span(1, _t / 20));
+        _queue.Add(
+            _time + Span(_t / 50, _t / 5),
+            EventKind.CrashNow,
+            follower.Slot,
+            follower.Life,
+            (ulong)Span(1, _t / 20)
+        );
     }
 
     // The old and new voter sets are disjoint, and are partitioned in the middle of the change. The leader often loses
@@ -319,7 +343,13 @@ public sealed partial class World
         if (_random.Nemesis.Chance(600) && Down < _options.DownMax)
         {
             leader.DiskTimes.StalledUntil = _time + _t;
-            _queue.Add(_time + Span(_options.Latency.Ticks, _t / 4), EventKind.CrashNow, leader.Slot, leader.Life, (ulong)Span(1, _t));
+            _queue.Add(
+                _time + Span(_options.Latency.Ticks, _t / 4),
+                EventKind.CrashNow,
+                leader.Slot,
+                leader.Life,
+                (ulong)Span(1, _t)
+            );
         }
 
         // Only the new voters should learn of the change, so cut the old ones off from the leader and the new voters

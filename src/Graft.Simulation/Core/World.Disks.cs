@@ -73,8 +73,10 @@ public sealed partial class World
             return false;
         }
 
-        if (node.DiskTimes.FullUntil > _time
-            && host.RefuseWrites(_random.FullDisks.Chance(300) ? _random.FullDisks.Next(1, 3) : 0, now))
+        if (
+            node.DiskTimes.FullUntil > _time
+            && host.RefuseWrites(_random.FullDisks.Chance(300) ? _random.FullDisks.Next(1, 3) : 0, now)
+        )
         {
             _tally.Hit(Probe.EntriesRefused);
             Trace(node.Slot, $"has no room behind {node.Disk.Last}");
@@ -112,7 +114,11 @@ public sealed partial class World
     {
         node.Fetch.Image = image;
         node.Fetch.Bytes = 0;
-        if (image.Index.Value % 2 == 0 && node.Host?.Wanted is { From: var from } && _nodes.Find(other => other.Id == from) is { IsUp: true } leader)
+        if (
+            image.Index.Value % 2 == 0
+            && node.Host?.Wanted is { From: var from }
+            && _nodes.Find(other => other.Id == from) is { IsUp: true } leader
+        )
         {
             _queue.Add(_time + 1, EventKind.OfferInstead, leader.Slot, leader.Life, (ulong)node.Slot);
         }
@@ -126,8 +132,14 @@ public sealed partial class World
         SnapshotImage? newest = null;
         foreach (SimNode other in _nodes)
         {
-            if (other != leader && other != asker && other.IsUp && !other.IsWitness && other.Disk.Snapshot is { } image
-                && (newest is null || image.Snapshot.Last.Index > newest.Snapshot.Last.Index))
+            if (
+                other != leader
+                && other != asker
+                && other.IsUp
+                && !other.IsWitness
+                && other.Disk.Snapshot is { } image
+                && (newest is null || image.Snapshot.Last.Index > newest.Snapshot.Last.Index)
+            )
             {
                 newest = image;
             }
@@ -246,22 +258,28 @@ public sealed partial class World
         return false;
     }
 
-    private static LogIndex ReachedBy(SimNode node, CoreNode host) => node.Fetch.HandIn switch
-    {
-        SnapshotDeliveryTiming.OnceOutgrown => host.Core.Log.Last.Index,
-        SnapshotDeliveryTiming.OnceAcknowledged => host.Core.DurableIndex,
-        _ => host.State.Applied,
-    };
+    private static LogIndex ReachedBy(SimNode node, CoreNode host) =>
+        node.Fetch.HandIn switch
+        {
+            SnapshotDeliveryTiming.OnceOutgrown => host.Core.Log.Last.Index,
+            SnapshotDeliveryTiming.OnceAcknowledged => host.Core.DurableIndex,
+            _ => host.State.Applied,
+        };
 
     private SimNode? FindSource(SimNode node, Snapshot wanted, NodeId from)
     {
         SimNode? found = null;
         foreach (SimNode other in _nodes)
         {
-            bool holds = other != node && other.IsUp && !other.IsPaused
-                && other.Disk.Snapshot is { } image && image.Snapshot.Last == wanted.Last
+            bool holds =
+                other != node
+                && other.IsUp
+                && !other.IsPaused
+                && other.Disk.Snapshot is { } image
+                && image.Snapshot.Last == wanted.Last
                 && (!other.IsWitness || node.IsWitness)
-                && !_network.IsCut(other.Slot, node.Slot) && !_network.IsCut(node.Slot, other.Slot);
+                && !_network.IsCut(other.Slot, node.Slot)
+                && !_network.IsCut(node.Slot, other.Slot);
             if (holds && (found is null || other.Id == from || _random.Hosts.Chance(300)))
             {
                 found = other;

@@ -69,11 +69,16 @@ public sealed partial class World
         }
 
         // Occasionally propose an oversized entry. The whole proposal must be rejected, and none of it may ever appear.
-        int bytes = _random.Clients.Chance(10) ? _options.EntryBytesMax + 1 : Math.Min(_options.PayloadBytes, _options.EntryBytesMax);
+        int bytes = _random.Clients.Chance(10)
+            ? _options.EntryBytesMax + 1
+            : Math.Min(_options.PayloadBytes, _options.EntryBytesMax);
         Proposal proposal = host.Propose(payloads, bytes, now);
         if (_trace is not null)
         {
-            Trace(node.Slot, $"propose {count}: {(proposal.IsAppended ? $"[{proposal.First}..{proposal.Last.Index}]" : proposal.Refusal)}");
+            Trace(
+                node.Slot,
+                $"propose {count}: {(proposal.IsAppended ? $"[{proposal.First}..{proposal.Last.Index}]" : proposal.Refusal)}"
+            );
         }
 
         if (!proposal.IsAppended)
@@ -83,9 +88,18 @@ public sealed partial class World
         }
 
         RaftCore core = host.Core;
-        Violation.Unless(proposal.Last == core.Log.Last && core.Role == Role.Leader, "a leader appends at the end of its log", proposal, core.Log.Last);
         Violation.Unless(
-            !node.Transfer.IsOpen || core.Status(now).TransferTarget is null, "no write is taken while leadership is handed over", proposal, node.Id);
+            proposal.Last == core.Log.Last && core.Role == Role.Leader,
+            "a leader appends at the end of its log",
+            proposal,
+            core.Log.Last
+        );
+        Violation.Unless(
+            !node.Transfer.IsOpen || core.Status(now).TransferTarget is null,
+            "no write is taken while leadership is handed over",
+            proposal,
+            node.Id
+        );
         for (int i = 0; i < count; i++)
         {
             var id = new EntryId(proposal.First.Term, proposal.First.Index + (ulong)i);
@@ -139,7 +153,10 @@ public sealed partial class World
             Violation.Unless(isKnown, "a read ends once", node.Id, result);
             if (_trace is not null)
             {
-                Trace(node.Slot, $"read {result.Id} {result.Outcome} index {result.Index} {result.Level}, applied {host.State.Applied}");
+                Trace(
+                    node.Slot,
+                    $"read {result.Id} {result.Outcome} index {result.Index} {result.Level}, applied {host.State.Applied}"
+                );
             }
 
             if (result.Outcome == ReadOutcome.Confirmed)
@@ -175,7 +192,11 @@ public sealed partial class World
 
         bool isLeader = host.Core.Role == Role.Leader;
         bool isLease = result.Level == ReadLevel.Lease;
-        _tally.Hit(isLeader ? Probe.ReadByLeader : host.Core.Membership.IsVoter(host.Id) ? Probe.ReadByFollower : Probe.ReadByLearner);
+        _tally.Hit(
+            isLeader ? Probe.ReadByLeader
+            : host.Core.Membership.IsVoter(host.Id) ? Probe.ReadByFollower
+            : Probe.ReadByLearner
+        );
         if (isLease)
         {
             _tally.Hit(isLeader ? Probe.ReadUnderLease : Probe.LeaseReadByFollower);
@@ -228,13 +249,15 @@ public sealed partial class World
                 CheckTransferIsOver(node, host, result);
             }
 
-            _tally.Hit(result.Outcome switch
-            {
-                TransferOutcome.Succeeded => Probe.TransferSucceeded,
-                TransferOutcome.TimedOut => Probe.TransferTimedOut,
-                TransferOutcome.AnotherLeads => Probe.TransferToAnother,
-                _ => Probe.TransferToNobody,
-            });
+            _tally.Hit(
+                result.Outcome switch
+                {
+                    TransferOutcome.Succeeded => Probe.TransferSucceeded,
+                    TransferOutcome.TimedOut => Probe.TransferTimedOut,
+                    TransferOutcome.AnotherLeads => Probe.TransferToAnother,
+                    _ => Probe.TransferToNobody,
+                }
+            );
         }
 
         host.EndedTransfers.Clear();
@@ -249,7 +272,11 @@ public sealed partial class World
             RaftStatus status = host.Core.Status(Now(node));
             TimeSpan stall = _options.DiskStall ?? _options.ElectionTimeout * 2;
             Violation.Unless(
-                status.TransferTarget is null || status.DiskOwesFor >= stall, "a transfer that has timed out is over", (node.Id, result), status.TransferTarget);
+                status.TransferTarget is null || status.DiskOwesFor >= stall,
+                "a transfer that has timed out is over",
+                (node.Id, result),
+                status.TransferTarget
+            );
         }
     }
 
@@ -265,6 +292,12 @@ public sealed partial class World
         node.IsStopped = true;
         node.Transfer.IsOpen = false;
         host.Core.StorageFailed(now);
-        _queue.Add(_time + 1 + (long)_random.Nemesis.NextBelow((ulong)(_t * 2)), EventKind.CrashNow, node.Slot, node.Life, (ulong)(_t / 2));
+        _queue.Add(
+            _time + 1 + (long)_random.Nemesis.NextBelow((ulong)(_t * 2)),
+            EventKind.CrashNow,
+            node.Slot,
+            node.Life,
+            (ulong)(_t / 2)
+        );
     }
 }

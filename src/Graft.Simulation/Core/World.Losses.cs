@@ -37,7 +37,13 @@ public sealed partial class World
             }
 
             CallNode(_act.Settled.Slot, EventKind.ClientPropose, (ulong)_random.Losses.Next(1, 4));
-            _queue.Add(_time + 1 + (long)_random.Losses.NextBelow((ulong)Math.Max(1, _t / 10)), EventKind.LosePower, 0, 0, 0);
+            _queue.Add(
+                _time + 1 + (long)_random.Losses.NextBelow((ulong)Math.Max(1, _t / 10)),
+                EventKind.LosePower,
+                0,
+                0,
+                0
+            );
             Enter(6);
             return true;
         }
@@ -185,12 +191,21 @@ public sealed partial class World
         SimNode? next = null;
         foreach (SimNode node in _nodes)
         {
-            next = node != sleeper && node.IsLeader && node.Host!.Core.Log.TermAt(node.Host.Core.CommitIndex) == node.Host.Core.Term ? node : next;
+            next =
+                node != sleeper
+                && node.IsLeader
+                && node.Host!.Core.Log.TermAt(node.Host.Core.CommitIndex) == node.Host.Core.Term
+                    ? node
+                    : next;
         }
 
         if (next is null)
         {
-            Demand(_time - _act.Began <= 25 * _t, "a majority whose leader sleeps has another one within 25 election timeouts", null);
+            Demand(
+                _time - _act.Began <= 25 * _t,
+                "a majority whose leader sleeps has another one within 25 election timeouts",
+                null
+            );
             return;
         }
 

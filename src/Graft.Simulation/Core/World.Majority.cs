@@ -19,12 +19,19 @@ public sealed partial class World
         bool isLed = false;
         foreach (SimNode node in _nodes)
         {
-            bool isSound = node is { IsUp: true, IsPaused: false, IsStopped: false } && node.DiskTimes.StalledUntil <= _time && IsWhole(node);
-            node.Health.Sound = !isSound ? (long.MaxValue, 0) : node.Health.Sound.Life == node.Life ? node.Health.Sound : (_time, node.Life);
+            bool isSound =
+                node is { IsUp: true, IsPaused: false, IsStopped: false }
+                && node.DiskTimes.StalledUntil <= _time
+                && IsWhole(node);
+            node.Health.Sound =
+                !isSound ? (long.MaxValue, 0)
+                : node.Health.Sound.Life == node.Life ? node.Health.Sound
+                : (_time, node.Life);
             isLed |= node.IsLeader && node.Host!.Core.Log.TermAt(node.Host.Core.CommitIndex) == node.Host.Core.Term;
             foreach (SimNode other in _nodes)
             {
-                bool isOpen = !_network.IsCut(node.Slot, other.Slot) && !_network.IsClogged(node.Slot, other.Slot, _time);
+                bool isOpen =
+                    !_network.IsCut(node.Slot, other.Slot) && !_network.IsClogged(node.Slot, other.Slot, _time);
                 _majority.Record(node.Slot, other.Slot, isOpen, _time);
             }
         }
@@ -32,7 +39,11 @@ public sealed partial class World
         long since = _time - (TimeoutsInStorm * _t);
         if (!isLed && _majority.LedAt < since && HasWholeMajority(since))
         {
-            Demand(holds: false, $"a majority that is up, connected and whole has a leader within {TimeoutsInStorm} election timeouts", null);
+            Demand(
+                holds: false,
+                $"a majority that is up, connected and whole has a leader within {TimeoutsInStorm} election timeouts",
+                null
+            );
         }
 
         _majority.LedAt = isLed ? _time : _majority.LedAt;
@@ -56,12 +67,20 @@ public sealed partial class World
             isTold &= other.IsWiped || other.IsRetired || other is { IsUp: true, IsPaused: false, IsStopped: false };
         }
 
-        node.Health.HealedChecks = node.IsDamaged && isTold && !_network.HasCuts && node.Disk.Last.Index >= node.Health.LostThrough ? node.Health.HealedChecks + 1 : 0;
+        node.Health.HealedChecks =
+            node.IsDamaged && isTold && !_network.HasCuts && node.Disk.Last.Index >= node.Health.LostThrough
+                ? node.Health.HealedChecks + 1
+                : 0;
         node.Health.IsHealed |= node.Health.HealedChecks > ChecksToHeal;
         return !node.IsDamaged || node.Health.IsHealed;
     }
 
-    private void RecordLoss(SimNode node) => (node.Health.LostThrough, node.Health.HealedChecks, node.Health.IsHealed) = (_ledger.HighestCommitted, 0, false);
+    private void RecordLoss(SimNode node) =>
+        (node.Health.LostThrough, node.Health.HealedChecks, node.Health.IsHealed) = (
+            _ledger.HighestCommitted,
+            0,
+            false
+        );
 
     private bool HasWholeMajority(long since)
     {
@@ -72,7 +91,11 @@ public sealed partial class World
             var some = new List<SimNode>();
             foreach (SimNode node in _nodes)
             {
-                if (node.Health.Sound.Since <= since && (node == center || some.Count == 0 || AreOpen(node, some, since)) && AreOpen(node, [center], since))
+                if (
+                    node.Health.Sound.Since <= since
+                    && (node == center || some.Count == 0 || AreOpen(node, some, since))
+                    && AreOpen(node, [center], since)
+                )
                 {
                     some.Add(node);
                 }
@@ -98,18 +121,27 @@ public sealed partial class World
             }
         }
 
-        return ruling.Count > 0 && some.Exists(node => HasConfirmed(node, some) && ruling.TrueForAll(membership => membership.IsVoter(node.Id)));
+        return ruling.Count > 0
+            && some.Exists(node =>
+                HasConfirmed(node, some) && ruling.TrueForAll(membership => membership.IsVoter(node.Id))
+            );
     }
 
     // An entry held only by a witness and a failed leader may have been committed, and no node can tell.
     private bool HasConfirmed(SimNode node, List<SimNode> some)
     {
         EntryId last = node.Host!.Core.Log.Last;
-        return !node.IsWitness && last.Index >= _ledger.HighestCommitted
+        return !node.IsWitness
+            && last.Index >= _ledger.HighestCommitted
             && some.TrueForAll(other => !other.IsWitness || last.IsAtLeastAsUpToDateAs(other.Host!.Core.Log.Last));
     }
 
-    private bool AreOpen(SimNode node, List<SimNode> others, long since) => others.TrueForAll(other =>
-        node == other || (_majority.OpenSince(node.Slot, other.Slot) <= since
-            && _majority.OpenSince(other.Slot, node.Slot) <= since));
+    private bool AreOpen(SimNode node, List<SimNode> others, long since) =>
+        others.TrueForAll(other =>
+            node == other
+            || (
+                _majority.OpenSince(node.Slot, other.Slot) <= since
+                && _majority.OpenSince(other.Slot, node.Slot) <= since
+            )
+        );
 }

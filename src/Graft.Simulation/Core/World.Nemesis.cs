@@ -132,12 +132,13 @@ public sealed partial class World
         }
     }
 
-    private ulong Trailing() => _random.Nemesis.Next(0, 3) switch
-    {
-        0 or 1 => 0,
-        2 => _random.Nemesis.NextBelow(20),
-        _ => _random.Nemesis.NextBelow(500),
-    };
+    private ulong Trailing() =>
+        _random.Nemesis.Next(0, 3) switch
+        {
+            0 or 1 => 0,
+            2 => _random.Nemesis.NextBelow(20),
+            _ => _random.Nemesis.NextBelow(500),
+        };
 
     private void ReportSomething(SimNode node)
     {
@@ -302,7 +303,12 @@ public sealed partial class World
 
         foreach (SimNode node in _nodes)
         {
-            if (node.IsUp && !core.Membership.Contains(node.Id) && node.Disk.Incarnation.Value > 0 && node.Host!.Core.Log.Last.Index > LogIndex.Zero)
+            if (
+                node.IsUp
+                && !core.Membership.Contains(node.Id)
+                && node.Disk.Incarnation.Value > 0
+                && node.Host!.Core.Log.Last.Index > LogIndex.Zero
+            )
             {
                 if (_random.Nemesis.Chance(300))
                 {

@@ -88,8 +88,10 @@ public sealed partial class World
     private void Deliver(SimNode node, ulong slot)
     {
         Envelope envelope = _slab.Take(slot);
-        if (node.Host is not { } host
-            || (!_act.HasFaults && _network.IsCut((int)envelope.Message.From.Value, node.Slot)))
+        if (
+            node.Host is not { } host
+            || (!_act.HasFaults && _network.IsCut((int)envelope.Message.From.Value, node.Slot))
+        )
         {
             return;
         }
@@ -130,7 +132,13 @@ public sealed partial class World
             if (!node.Timer.IsTurnDue)
             {
                 node.Timer.IsTurnDue = true;
-                _queue.Add(_time + 1 + (long)_random.Hosts.NextBelow((ulong)Math.Max(1, _t / 200)), EventKind.Turn, node.Slot, node.Life, 0);
+                _queue.Add(
+                    _time + 1 + (long)_random.Hosts.NextBelow((ulong)Math.Max(1, _t / 200)),
+                    EventKind.Turn,
+                    node.Slot,
+                    node.Life,
+                    0
+                );
             }
         }
         else
@@ -140,7 +148,12 @@ public sealed partial class World
 
         RaftCore core = host.Core;
         _run.Mix((ulong)_time ^ ((ulong)e.Kind << 56) ^ ((ulong)node.Slot << 48));
-        _run.Mix(core.Term.Value ^ (core.CommitIndex.Value << 20) ^ (core.Log.Last.Index.Value << 40) ^ ((ulong)core.Role << 62));
+        _run.Mix(
+            core.Term.Value
+                ^ (core.CommitIndex.Value << 20)
+                ^ (core.Log.Last.Index.Value << 40)
+                ^ ((ulong)core.Role << 62)
+        );
     }
 
     private void CheckCore(SimNode node, CoreNode host)
@@ -156,7 +169,8 @@ public sealed partial class World
                 !node.Seen.WasLeader || core.Log.TermAt(core.CommitIndex) == core.Term,
                 "a leader commits by counting only what is of its own term",
                 (node.Id, core.Term),
-                (core.CommitIndex, core.Log.TermAt(core.CommitIndex)));
+                (core.CommitIndex, core.Log.TermAt(core.CommitIndex))
+            );
         }
 
         // Within a term, the leader and its followers only append. Only the leader of a later term may remove entries.
@@ -164,7 +178,8 @@ public sealed partial class World
             core.Term != node.Seen.AcknowledgedIn || core.Log.Last.Index >= node.Seen.Acknowledged,
             "what is acknowledged stays in the log for the leader's whole term",
             (node.Id, core.Term, core.Log.Last),
-            node.Seen.Acknowledged);
+            node.Seen.Acknowledged
+        );
         node.Seen.Commit = core.CommitIndex;
         if (!node.IsWitness)
         {
@@ -188,20 +203,32 @@ public sealed partial class World
             (node.Seen.AcknowledgedIn, node.Seen.Acknowledged) = (message.Term, LogIndex.Max(before, message.Last));
         }
 
-        if (_nodes[(int)message.To.Value].Host is not { } leader
-            || leader.Core.Role != Role.Leader || leader.Core.Term != message.Term || message.ToIncarnation != leader.Options.Incarnation)
+        if (
+            _nodes[(int)message.To.Value].Host is not { } leader
+            || leader.Core.Role != Role.Leader
+            || leader.Core.Term != message.Term
+            || message.ToIncarnation != leader.Options.Incarnation
+        )
         {
             return;
         }
 
         TermRuns theirs = leader.Core.Log;
         TermRuns ours = host.Core.Log;
-        Violation.Unless(message.Last <= theirs.Last.Index, "nobody acknowledges what was never sent", (node.Id, message), theirs.Last);
         Violation.Unless(
-            message.Last < theirs.Base.Index || !ours.Contains(message.Last) || theirs.TermAt(message.Last) == ours.TermAt(message.Last),
+            message.Last <= theirs.Last.Index,
+            "nobody acknowledges what was never sent",
+            (node.Id, message),
+            theirs.Last
+        );
+        Violation.Unless(
+            message.Last < theirs.Base.Index
+                || !ours.Contains(message.Last)
+                || theirs.TermAt(message.Last) == ours.TermAt(message.Last),
             "what is acknowledged equals the leader's log",
             (node.Id, message),
-            ours.Last);
+            ours.Last
+        );
     }
 
     private void Turn(SimNode node, CoreNode host)
@@ -255,12 +282,19 @@ public sealed partial class World
             _cluster.CheckSent(message);
             PromiseCheck.Check(message, host.Core, host.Disk);
             CheckAcknowledgement(node, host, message);
-            if (message.Kind == MessageKind.AppendEntries && message.EntryCount > 0
-                && _options.SlowLoadPerMille > 0 && _act.HasFaults && _random.Hosts.Chance(_options.SlowLoadPerMille))
+            if (
+                message.Kind == MessageKind.AppendEntries
+                && message.EntryCount > 0
+                && _options.SlowLoadPerMille > 0
+                && _act.HasFaults
+                && _random.Hosts.Chance(_options.SlowLoadPerMille)
+            )
             {
                 // Simulate loading the entries from disk while the log keeps changing.
                 _tally.Hit(FaultKind.SlowLoad);
-                long delay = 1 + (long)_random.Hosts.NextBelow((ulong)(_random.Hosts.Chance(100) ? _t * 2 : Math.Max(1, _t / 20)));
+                long delay =
+                    1
+                    + (long)_random.Hosts.NextBelow((ulong)(_random.Hosts.Chance(100) ? _t * 2 : Math.Max(1, _t / 20)));
                 _queue.Add(_time + delay, EventKind.Load, node.Slot, node.Life, _slab.Put(new Envelope(message, [])));
             }
             else
@@ -318,7 +352,12 @@ public sealed partial class World
             _queue.Add(second, EventKind.Deliver, (int)to, 0, _slab.Put(envelope));
         }
 
-        if (_options.MisdeliverPerTenThousand > 0 && _act.HasFaults && copies > 0 && _random.Hosts.NextBelow(10_000) < (ulong)_options.MisdeliverPerTenThousand)
+        if (
+            _options.MisdeliverPerTenThousand > 0
+            && _act.HasFaults
+            && copies > 0
+            && _random.Hosts.NextBelow(10_000) < (ulong)_options.MisdeliverPerTenThousand
+        )
         {
             Misdeliver(envelope, first);
         }
@@ -329,7 +368,12 @@ public sealed partial class World
     {
         _tally.Hit(FaultKind.Misdelivery);
         bool isForeign = _random.Hosts.Chance(500);
-        Envelope stray = isForeign ? envelope with { Message = envelope.Message with { Cluster = new ClusterId(2) } } : envelope;
+        Envelope stray = isForeign
+            ? envelope with
+            {
+                Message = envelope.Message with { Cluster = new ClusterId(2) },
+            }
+            : envelope;
         int to = isForeign ? (int)envelope.Message.To.Value : _random.Hosts.Next(0, _nodes.Count - 1);
         _queue.Add(at + 1, EventKind.Deliver, to, 0, _slab.Put(stray));
     }
@@ -374,7 +418,12 @@ public sealed partial class World
         }
 
         NodeId id = node.Id;
-        CoreNode host = new(node.Disk, incarnation => _options.ForCore(id, incarnation), Now(node), (_, entry) => OnApplied(node, entry));
+        CoreNode host = new(
+            node.Disk,
+            incarnation => _options.ForCore(id, incarnation),
+            Now(node),
+            (_, entry) => OnApplied(node, entry)
+        );
         node.Host = host;
         node.Invariants = new StepInvariants(host.Core);
         node.Timer.At = long.MaxValue;
@@ -392,7 +441,10 @@ public sealed partial class World
             _tally.Hit(Probe.RepairBegun);
         }
 
-        Trace(node.Slot, $"started as {node.Disk.Incarnation}, log ends at {host.Core.Log.Last}, commit {host.Core.CommitIndex}{(node.IsDamaged ? ", damaged" : "")}");
+        Trace(
+            node.Slot,
+            $"started as {node.Disk.Incarnation}, log ends at {host.Core.Log.Last}, commit {host.Core.CommitIndex}{(node.IsDamaged ? ", damaged" : "")}"
+        );
         Turn(node, host);
     }
 
@@ -451,8 +503,11 @@ public sealed partial class World
 
     private void Forget(SimNode node)
     {
-        (node.Fetch.HandIn, node.Fetch.HandInBy, node.Fetch.IsToBeTakenMidstream) =
-            (SnapshotDeliveryTiming.AtOnce, 0, false);
+        (node.Fetch.HandIn, node.Fetch.HandInBy, node.Fetch.IsToBeTakenMidstream) = (
+            SnapshotDeliveryTiming.AtOnce,
+            0,
+            false
+        );
         node.Transfer.IsNew = false;
         (node.Seen.AcknowledgedIn, node.Seen.Acknowledged) = (Term.Zero, LogIndex.Zero);
         node.Host = null;

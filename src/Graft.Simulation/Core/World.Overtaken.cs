@@ -58,14 +58,24 @@ public sealed partial class World
     private void CatchMoment(SimNode node, CoreNode host)
     {
         RaftCore core = host.Core;
-        if (node.Fetch.IsToBeTakenMidstream && node.Slot == _held.From && host.State.Applied == core.CommitIndex && IsMidstream(core))
+        if (
+            node.Fetch.IsToBeTakenMidstream
+            && node.Slot == _held.From
+            && host.State.Applied == core.CommitIndex
+            && IsMidstream(core)
+        )
         {
             node.Fetch.IsToBeTakenMidstream = false;
             _queue.Add(_time + 1, EventKind.TakeSnapshot, node.Slot, node.Life, 0);
             CountAsLost(_nodes[_held.To], node, _time + 2);
         }
 
-        if (node.Fetch.HandInBy > 0 && node.Fetch.HandIn != SnapshotDeliveryTiming.OnceApplied && host.Wanted is { } wanted && ReachedBy(node, host) > wanted.Snapshot.Last.Index)
+        if (
+            node.Fetch.HandInBy > 0
+            && node.Fetch.HandIn != SnapshotDeliveryTiming.OnceApplied
+            && host.Wanted is { } wanted
+            && ReachedBy(node, host) > wanted.Snapshot.Last.Index
+        )
         {
             _queue.Add(_time + 1, EventKind.Fetch, node.Slot, node.Life, 0);
         }

@@ -25,9 +25,11 @@ public sealed partial class World
 
                 break;
             case StepOutcome.OtherIncarnation:
-                _tally.Hit(m.ToIncarnation != Incarnation.Unknown && m.ToIncarnation < host.Options.Incarnation
-                    ? Probe.MessageToEarlierLife
-                    : Probe.MessageFromEarlierLife);
+                _tally.Hit(
+                    m.ToIncarnation != Incarnation.Unknown && m.ToIncarnation < host.Options.Incarnation
+                        ? Probe.MessageToEarlierLife
+                        : Probe.MessageFromEarlierLife
+                );
                 break;
             case StepOutcome.ForeignCluster:
                 _tally.Hit(Probe.MessageOfForeignCluster);
@@ -43,7 +45,10 @@ public sealed partial class World
                 // simulated disks never lose data.
                 Violation.Fail($"not so: nobody loses within one life what it acknowledged ({node.Id}; {m})");
                 break;
-            case StepOutcome.SecondLeader or StepOutcome.ContradictsCommitted or StepOutcome.Malformed or StepOutcome.FromSelf:
+            case StepOutcome.SecondLeader
+            or StepOutcome.ContradictsCommitted
+            or StepOutcome.Malformed
+            or StepOutcome.FromSelf:
                 Violation.Fail($"not so: honest nodes never send this ({outcome}: {m})");
                 break;
             default:
@@ -65,7 +70,11 @@ public sealed partial class World
         {
             node.Seen.Refusals[from] = 0;
         }
-        else if (m.Reason == MessageReason.LogMismatch && _nodes[from].Host is { } follower && follower.Options.Incarnation == m.FromIncarnation)
+        else if (
+            m.Reason == MessageReason.LogMismatch
+            && _nodes[from].Host is { } follower
+            && follower.Options.Incarnation == m.FromIncarnation
+        )
         {
             _tally.Hit(Probe.AppendRefused);
             if (_nodes[from].DiskTimes.FullUntil > 0)
@@ -76,7 +85,12 @@ public sealed partial class World
             }
 
             int runs = host.Core.Log.Count + follower.Core.Log.Count;
-            Violation.Unless(++node.Seen.Refusals[from] <= (2 * runs) + 20, "repair takes a round trip per term", (node.Id, m), runs);
+            Violation.Unless(
+                ++node.Seen.Refusals[from] <= (2 * runs) + 20,
+                "repair takes a round trip per term",
+                (node.Id, m),
+                runs
+            );
         }
         else
         {
@@ -127,8 +141,10 @@ public sealed partial class World
             {
                 _tally.Hit(
                     order.ResetLog ? Probe.InstallReplacedLog
-                    : node.Seen.AcknowledgedIn == core.Term && node.Seen.Acknowledged > order.Install.Last.Index ? Probe.InstallKeptAcknowledged
-                    : Probe.InstallKeptSuffix);
+                    : node.Seen.AcknowledgedIn == core.Term && node.Seen.Acknowledged > order.Install.Last.Index
+                        ? Probe.InstallKeptAcknowledged
+                    : Probe.InstallKeptSuffix
+                );
             }
         }
 
@@ -160,7 +176,10 @@ public sealed partial class World
     {
         if (_trace is not null)
         {
-            Trace(node.Slot, $"is {ready.Role} in {ready.Term}{(ready.Leader is { } leader ? $" under {leader}" : "")}");
+            Trace(
+                node.Slot,
+                $"is {ready.Role} in {ready.Term}{(ready.Leader is { } leader ? $" under {leader}" : "")}"
+            );
         }
 
         if (ready.Role == Role.Leader)
@@ -199,7 +218,9 @@ public sealed partial class World
             Trace(node.Slot, $"configuration {own.Id}: {membership}");
             _tally.Hit(membership.IsJoint ? Probe.JointBegun : Probe.JointLeft);
             LogIndex before = own.Id.Index.Previous;
-            Membership previous = core.Log.Contains(before) ? core.MembershipAt(before, out LogIndex at) : core.MembershipAt(core.CommitIndex, out at);
+            Membership previous = core.Log.Contains(before)
+                ? core.MembershipAt(before, out LogIndex at)
+                : core.MembershipAt(core.CommitIndex, out at);
             if (previous.IsJoint && core.Log.Contains(at) && core.Log.TermAt(at) != own.Id.Term)
             {
                 _tally.Hit(Probe.JointLeftByAnotherLeader);
@@ -226,7 +247,8 @@ public sealed partial class World
                 node.IsDamaged || node.Disk.Last.Index >= node.BroughtInAt,
                 "nobody becomes a voter unseen: it holds at least the entry that brought it in",
                 (node.Id, node.Disk.Last),
-                node.BroughtInAt);
+                node.BroughtInAt
+            );
         }
     }
 
@@ -264,7 +286,12 @@ public sealed partial class World
         {
             if (now > read.Value.Deadline + _options.ElectionTimeout)
             {
-                Violation.Unless(host.IsWaitingToApply(new ReadId(read.Key)), "every read ends by its deadline", (node.Id, read.Key), read.Value);
+                Violation.Unless(
+                    host.IsWaitingToApply(new ReadId(read.Key)),
+                    "every read ends by its deadline",
+                    (node.Id, read.Key),
+                    read.Value
+                );
             }
         }
     }
@@ -305,18 +332,27 @@ public sealed partial class World
         long silent = (long)(ulong.MaxValue - membership.Quorum.Reached(incoming, outgoing));
         bool hasPaused = now - node.Seen.PausedAt < _options.ElectionTimeout * 2;
         Violation.Unless(
-            hasPaused || silent <= 2 * _t, "a leader that no quorum answers steps down", (node.Id, status.Term), new TimeSpan(silent));
+            hasPaused || silent <= 2 * _t,
+            "a leader that no quorum answers steps down",
+            (node.Id, status.Term),
+            new TimeSpan(silent)
+        );
         Violation.Unless(
             membership.IsJoint || status.MembershipIndex > status.Commit || membership.IsVoter(node.Id),
             "a leader whose removal is committed leaves",
             (node.Id, status.Term),
-            membership);
+            membership
+        );
     }
 
     private void CheckMember(SimNode leader, MemberStatus member)
     {
         Violation.Unless(
-            member.InFlight <= _options.WindowMessagesMax, "messages in flight are bounded", (leader.Id, member), _options.WindowMessagesMax);
+            member.InFlight <= _options.WindowMessagesMax,
+            "messages in flight are bounded",
+            (leader.Id, member),
+            _options.WindowMessagesMax
+        );
 
         // One message may exceed the byte window, or an entry larger than the window could never be sent.
         long most = _options.WindowBytesMax + Math.Max(_options.MessageBytesMax, _options.PayloadBytes);

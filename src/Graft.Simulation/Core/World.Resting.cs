@@ -37,7 +37,10 @@ public sealed partial class World
             if (reliance != Reliance.None)
             {
                 // A peer that can't be heard right now counts as silent at the first poll.
-                var heard = new PeerHeard(_nodes[(int)member.Id.Value].Life, reliance == Reliance.Absent ? null : new Instant(now.Ticks - _t));
+                var heard = new PeerHeard(
+                    _nodes[(int)member.Id.Value].Life,
+                    reliance == Reliance.Absent ? null : new Instant(now.Ticks - _t)
+                );
                 node.Rest.Heard[(int)member.Id.Value] = heard;
                 if (reliance == Reliance.Present)
                 {
@@ -54,7 +57,8 @@ public sealed partial class World
         ScheduleWatch(node);
     }
 
-    private void ScheduleWatch(SimNode node) => _queue.Add(_time + WatchInterval, EventKind.Watch, node.Slot, node.Life, node.Rest.WatchVersion);
+    private void ScheduleWatch(SimNode node) =>
+        _queue.Add(_time + WatchInterval, EventKind.Watch, node.Slot, node.Life, node.Rest.WatchVersion);
 
     private long WatchInterval => Math.Max(1, _t / 10);
 
@@ -83,8 +87,10 @@ public sealed partial class World
     // follows. Returns whether the peer has gone silent, returned or restarted.
     private bool Listen(SimNode node, SimNode peer, PeerHeard heard, Instant now)
     {
-        bool isHeard = peer is { IsUp: true, IsPaused: false, IsStopped: false }
-            && !_network.IsCut(peer.Slot, node.Slot) && !_network.IsClogged(peer.Slot, node.Slot, _time)
+        bool isHeard =
+            peer is { IsUp: true, IsPaused: false, IsStopped: false }
+            && !_network.IsCut(peer.Slot, node.Slot)
+            && !_network.IsClogged(peer.Slot, node.Slot, _time)
             && !(_act.HasFaults && _random.Watches.Chance(_options.LossPerMille));
         if (!isHeard)
         {

@@ -96,7 +96,9 @@ public sealed partial class World
         var members = new List<Member>();
         for (int i = 0; i < _options.Voters; i++)
         {
-            members.Add(new Member(new NodeId((ulong)i), MemberRole.Voter, IsWitness: i >= _options.Voters - _options.Witnesses));
+            members.Add(
+                new Member(new NodeId((ulong)i), MemberRole.Voter, IsWitness: i >= _options.Voters - _options.Witnesses)
+            );
         }
 
         for (int i = 0; i < _options.Learners; i++)
@@ -288,7 +290,12 @@ public sealed partial class World
     {
         if (_trace is { } trace)
         {
-            trace(string.Create(CultureInfo.InvariantCulture, $"{_time / 10_000.0,12:0.000} {(slot < 0 ? "--" : $"n{slot}"),-4} {text}"));
+            trace(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{_time / 10_000.0, 12:0.000} {(slot < 0 ? "--" : $"n{slot}"), -4} {text}"
+                )
+            );
         }
     }
 }

@@ -15,12 +15,13 @@ internal sealed class DirectoryNode(int id, string path)
 
     internal void ShowDurable() => Visible = new(Durable, StringComparer.Ordinal);
 
-    internal DirectoryNode Clone() => new(Id, Path)
-    {
-        Durable = new(Durable, StringComparer.Ordinal),
-        Visible = new(Visible, StringComparer.Ordinal),
-        Pending = [.. Pending],
-    };
+    internal DirectoryNode Clone() =>
+        new(Id, Path)
+        {
+            Durable = new(Durable, StringComparer.Ordinal),
+            Visible = new(Visible, StringComparer.Ordinal),
+            Pending = [.. Pending],
+        };
 
     /// <summary>Applies one change to the durable or the visible names.</summary>
     /// <remarks>

@@ -56,15 +56,16 @@ internal sealed class Inode(int id)
     }
 
     /// <summary>Returns a copy with no open handles.</summary>
-    internal Inode Clone() => new(Id)
-    {
-        Path = Path,
-        Durable = Durable.Clone(),
-        Cache = Cache.Clone(),
-        PendingLength = PendingLength,
-        Previous = Previous.Clone(),
-        _pending = [.. _pending],
-        Unreadable = Unreadable.Clone(),
-        VisibleNames = VisibleNames,
-    };
+    internal Inode Clone() =>
+        new(Id)
+        {
+            Path = Path,
+            Durable = Durable.Clone(),
+            Cache = Cache.Clone(),
+            PendingLength = PendingLength,
+            Previous = Previous.Clone(),
+            _pending = [.. _pending],
+            Unreadable = Unreadable.Clone(),
+            VisibleNames = VisibleNames,
+        };
 }

@@ -46,9 +46,8 @@ internal sealed class PendingChange
         return new PendingItem(index, Kind, shown, Offset, bytes, SectorCount(sectorBytes));
     }
 
-    internal int SectorCount(int sectorBytes) => Data.Length == 0
-        ? 1
-        : (int)(((Offset + Data.Length - 1) / sectorBytes) - (Offset / sectorBytes)) + 1;
+    internal int SectorCount(int sectorBytes) =>
+        Data.Length == 0 ? 1 : (int)(((Offset + Data.Length - 1) / sectorBytes) - (Offset / sectorBytes)) + 1;
 
     private string Under(string name) => Path.Length == 0 ? name : $"{Path}/{name}";
 }

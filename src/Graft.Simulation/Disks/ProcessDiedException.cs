@@ -8,7 +8,5 @@ public sealed class ProcessDiedException : Exception
 {
     /// <summary>Creates the exception. Called by the simulated disk.</summary>
     public ProcessDiedException()
-        : base("The simulated process has died; crash or kill its disk before using it again.")
-    {
-    }
+        : base("The simulated process has died; crash or kill its disk before using it again.") { }
 }

@@ -51,7 +51,12 @@ public sealed partial class SimulatedDisk
         if (mode == CrashMode.Drawn)
         {
             // Choose one of the extremes half of the time.
-            mode = _crashes.Next(0, 3) switch { 0 => CrashMode.LoseAll, 1 => CrashMode.KeepAll, _ => CrashMode.Random };
+            mode = _crashes.Next(0, 3) switch
+            {
+                0 => CrashMode.LoseAll,
+                1 => CrashMode.KeepAll,
+                _ => CrashMode.Random,
+            };
         }
 
         Decision decide = mode switch
@@ -262,8 +267,7 @@ public sealed partial class SimulatedDisk
                     lost.Add(change.Serial);
                 }
             }
-        }
-        while (lost.Count != before);
+        } while (lost.Count != before);
     }
 
     private void SettleSectors(PendingChange change, bool[] kept)

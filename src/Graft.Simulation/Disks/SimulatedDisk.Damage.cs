@@ -81,7 +81,10 @@ public sealed partial class SimulatedDisk
     private static void Flip(Inode inode, long offset, int bit)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
-        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(offset, Math.Max(inode.Durable.Length, inode.Cache.Length));
+        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(
+            offset,
+            Math.Max(inode.Durable.Length, inode.Cache.Length)
+        );
         Span<byte> one = stackalloc byte[1];
         foreach (FileImage image in (ReadOnlySpan<FileImage>)[inode.Durable, inode.Cache])
         {

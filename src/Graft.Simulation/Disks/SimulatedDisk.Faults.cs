@@ -156,13 +156,21 @@ public sealed partial class SimulatedDisk
             DiskFault.None => false,
             DiskFault.Fail => true,
             DiskFault.Deny => !isOfFile,
-            DiskFault.NoSpace => call is DiskCall.CreateDirectory or DiskCall.Create or DiskCall.Rename or DiskCall.Lock
-                or DiskCall.Write or DiskCall.SetLength,
+            DiskFault.NoSpace => call
+                is DiskCall.CreateDirectory
+                    or DiskCall.Create
+                    or DiskCall.Rename
+                    or DiskCall.Lock
+                    or DiskCall.Write
+                    or DiskCall.SetLength,
             DiskFault.LostWrite or DiskFault.MisdirectedWrite => call == DiskCall.Write,
             DiskFault.Stall => call is DiskCall.Write or DiskCall.Flush or DiskCall.FlushDirectory,
             DiskFault.LyingFlush => call is DiskCall.Flush or DiskCall.FlushDirectory,
-            DiskFault.ShortRead or DiskFault.StaleRead or DiskFault.BitRot or DiskFault.LatentError
-                or DiskFault.LostSector => call == DiskCall.Read,
+            DiskFault.ShortRead
+            or DiskFault.StaleRead
+            or DiskFault.BitRot
+            or DiskFault.LatentError
+            or DiskFault.LostSector => call == DiskCall.Read,
         };
         if (!applies)
         {
@@ -181,9 +189,10 @@ public sealed partial class SimulatedDisk
         CallCount++;
         _calls[(int)call]++;
         _hasDied = CallCount == _deathAt;
-        DiskFault fault = _denied.Count > 0 && (_denied.Contains(path) || _denied.Contains(newPath)) && !IsOfFile(call)
-            ? DiskFault.Deny
-            : Choose(call);
+        DiskFault fault =
+            _denied.Count > 0 && (_denied.Contains(path) || _denied.Contains(newPath)) && !IsOfFile(call)
+                ? DiskFault.Deny
+                : Choose(call);
         _injected[(int)fault]++;
         if (_options.TraceLines > 0)
         {
@@ -199,8 +208,18 @@ public sealed partial class SimulatedDisk
             }
         }
 
-        bool changesTheCache = call is not (DiskCall.Read or DiskCall.Flush or DiskCall.FlushDirectory or DiskCall.ListFiles
-            or DiskCall.ListDirectories or DiskCall.FileExists or DiskCall.Open or DiskCall.Lock);
+        bool changesTheCache =
+            call
+            is not (
+                DiskCall.Read
+                or DiskCall.Flush
+                or DiskCall.FlushDirectory
+                or DiskCall.ListFiles
+                or DiskCall.ListDirectories
+                or DiskCall.FileExists
+                or DiskCall.Open
+                or DiskCall.Lock
+            );
         if (_hasDied && !changesTheCache)
         {
             throw new ProcessDiedException();
@@ -280,7 +299,8 @@ public sealed partial class SimulatedDisk
         while (tooMany - fits > 1)
         {
             int middle = fits + ((tooMany - fits) / 2);
-            (fits, tooMany) = middle - written.CountIn(offset, offset + middle) <= free ? (middle, tooMany) : (fits, middle);
+            (fits, tooMany) =
+                middle - written.CountIn(offset, offset + middle) <= free ? (middle, tooMany) : (fits, middle);
         }
 
         return fits;
@@ -318,7 +338,9 @@ public sealed partial class SimulatedDisk
         string what = call switch
         {
             DiskCall.Read or DiskCall.Write => string.Create(
-                CultureInfo.InvariantCulture, $"{Verb(call)} {path} @{offset} {bytes} B"),
+                CultureInfo.InvariantCulture,
+                $"{Verb(call)} {path} @{offset} {bytes} B"
+            ),
             DiskCall.SetLength => string.Create(CultureInfo.InvariantCulture, $"length {path} {offset} B"),
             DiskCall.Rename => $"rename {path} -> {newPath}",
             _ => $"{Verb(call)} {(path.Length == 0 ? "." : path)}",
@@ -326,23 +348,24 @@ public sealed partial class SimulatedDisk
         Remember(fault == DiskFault.None ? what : $"{what}: {fault}");
     }
 
-    private static string Verb(DiskCall call) => call switch
-    {
-        DiskCall.CreateDirectory => "mkdir",
-        DiskCall.ListFiles => "files",
-        DiskCall.ListDirectories => "directories",
-        DiskCall.FileExists => "exists",
-        DiskCall.Open => "open",
-        DiskCall.Create => "create",
-        DiskCall.Rename => "rename",
-        DiskCall.Delete => "delete",
-        DiskCall.FlushDirectory => "flushdir",
-        DiskCall.Lock => "lock",
-        DiskCall.Read => "read",
-        DiskCall.Write => "write",
-        DiskCall.Flush => "flush",
-        DiskCall.SetLength => "length",
-    };
+    private static string Verb(DiskCall call) =>
+        call switch
+        {
+            DiskCall.CreateDirectory => "mkdir",
+            DiskCall.ListFiles => "files",
+            DiskCall.ListDirectories => "directories",
+            DiskCall.FileExists => "exists",
+            DiskCall.Open => "open",
+            DiskCall.Create => "create",
+            DiskCall.Rename => "rename",
+            DiskCall.Delete => "delete",
+            DiskCall.FlushDirectory => "flushdir",
+            DiskCall.Lock => "lock",
+            DiskCall.Read => "read",
+            DiskCall.Write => "write",
+            DiskCall.Flush => "flush",
+            DiskCall.SetLength => "length",
+        };
 
     private void Trace(string what)
     {

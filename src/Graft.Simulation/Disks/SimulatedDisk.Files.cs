@@ -131,16 +131,18 @@ public sealed partial class SimulatedDisk
         };
         if (place is { } landed)
         {
-            inode.Pending.Add(new PendingChange
-            {
-                Serial = _nextSerial++,
-                Kind = PendingKind.Data,
-                Owner = inode.Id,
-                Path = inode.Path,
-                Target = landed.Target,
-                Offset = landed.Offset,
-                Data = data,
-            });
+            inode.Pending.Add(
+                new PendingChange
+                {
+                    Serial = _nextSerial++,
+                    Kind = PendingKind.Data,
+                    Owner = inode.Id,
+                    Path = inode.Path,
+                    Target = landed.Target,
+                    Offset = landed.Offset,
+                    Data = data,
+                }
+            );
         }
 
         // After a failed flush, the visible length can exceed the future durable length. A write between the two needs
@@ -170,14 +172,16 @@ public sealed partial class SimulatedDisk
     private void AddLength(Inode inode, long length)
     {
         inode.PendingLength = length;
-        inode.Pending.Add(new PendingChange
-        {
-            Serial = _nextSerial++,
-            Kind = PendingKind.Length,
-            Owner = inode.Id,
-            Path = inode.Path,
-            Length = length,
-        });
+        inode.Pending.Add(
+            new PendingChange
+            {
+                Serial = _nextSerial++,
+                Kind = PendingKind.Length,
+                Owner = inode.Id,
+                Path = inode.Path,
+                Length = length,
+            }
+        );
     }
 
     /// <summary>

@@ -94,7 +94,8 @@ public sealed partial class SimulatedDisk : IDisk
     }
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> ListFiles(string directory) => List(DiskCall.ListFiles, directory, areDirectories: false);
+    public IReadOnlyList<string> ListFiles(string directory) =>
+        List(DiskCall.ListFiles, directory, areDirectories: false);
 
     /// <inheritdoc/>
     public IReadOnlyList<string> ListDirectories(string directory) =>
@@ -284,7 +285,13 @@ public sealed partial class SimulatedDisk : IDisk
     }
 
     private PendingChange Change(
-        DirectoryNode owner, PendingKind kind, string name, string newName, Entry entry, PendingChange? partner = null)
+        DirectoryNode owner,
+        PendingKind kind,
+        string name,
+        string newName,
+        Entry entry,
+        PendingChange? partner = null
+    )
     {
         var change = new PendingChange
         {
@@ -328,7 +335,11 @@ public sealed partial class SimulatedDisk : IDisk
 
     private void TakePartnerAlong(PendingChange unlink)
     {
-        if (_options.Journal == JournalOrder.Ordered && unlink.Partner is { } link && _directories[link.Owner] is { } other)
+        if (
+            _options.Journal == JournalOrder.Ordered
+            && unlink.Partner is { } link
+            && _directories[link.Owner] is { } other
+        )
         {
             MakeDurable(other, link.Serial);
         }
@@ -340,12 +351,13 @@ public sealed partial class SimulatedDisk : IDisk
         return parent is not null && parent.Visible.TryGetValue(name, out Entry entry) ? entry : null;
     }
 
-    private Inode Existing(string file, DiskCall call) => Find(file) switch
-    {
-        null => throw Failure(DiskError.NotFound, call, file, "no such file"),
-        { IsDirectory: true } => throw Failure(DiskError.Failed, call, file, "it is a directory"),
-        { Id: int id } => _inodes[id]!,
-    };
+    private Inode Existing(string file, DiskCall call) =>
+        Find(file) switch
+        {
+            null => throw Failure(DiskError.NotFound, call, file, "no such file"),
+            { IsDirectory: true } => throw Failure(DiskError.Failed, call, file, "it is a directory"),
+            { Id: int id } => _inodes[id]!,
+        };
 
     private (DirectoryNode Parent, string Name) ResolveParent(string path, DiskCall call)
     {

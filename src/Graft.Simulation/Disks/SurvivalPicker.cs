@@ -16,8 +16,18 @@ internal sealed class SurvivalPicker
     internal SurvivalPicker(SeededRandom random)
     {
         _random = random;
-        _keptPerMille = random.Next(0, 3) switch { 0 => 100, 1 => 900, _ => 500 };
-        _tornPerMille = random.Next(0, 2) switch { 0 => 0, 1 => 300, _ => 900 };
+        _keptPerMille = random.Next(0, 3) switch
+        {
+            0 => 100,
+            1 => 900,
+            _ => 500,
+        };
+        _tornPerMille = random.Next(0, 2) switch
+        {
+            0 => 0,
+            1 => 300,
+            _ => 900,
+        };
     }
 
     /// <summary>Decides for each sector of one item whether it became durable.</summary>

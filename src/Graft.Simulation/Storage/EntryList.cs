@@ -34,9 +34,7 @@ internal sealed class EntryList
 
     private sealed class Storage
     {
-        internal Storage()
-        {
-        }
+        internal Storage() { }
 
         internal Storage(ReadOnlySpan<StoredEntry> items)
         {

@@ -14,7 +14,8 @@ namespace Graft.Simulation.Storage;
 /// <param name="Lost">The known loss of entries, if any.</param>
 internal sealed record GroupState(HardState Hard, LogStart Start, EntryId Base, EntryList Entries, LostEntries? Lost)
 {
-    internal static GroupState Empty { get; } = new(default(HardState) with { Log = LogKind.Undecided }, LogStart.Zero, EntryId.Zero, EntryList.Empty, null);
+    internal static GroupState Empty { get; } =
+        new(default(HardState) with { Log = LogKind.Undecided }, LogStart.Zero, EntryId.Zero, EntryList.Empty, null);
 
     /// <summary>The group's incarnation, which increases each time the group is created. Zero if unknown.</summary>
     internal int Life { get; init; }
@@ -63,13 +64,22 @@ internal sealed record GroupState(HardState Hard, LogStart Start, EntryId Base, 
         return write.TruncateAfter is { } last ? after.TruncateAfter(last.Value) : after;
     }
 
-    internal GroupState Append(in StoredEntry entry) => this with { Entries = Entries.Add(entry with { Payload = entry.Payload.ToArray() }) };
+    internal GroupState Append(in StoredEntry entry) =>
+        this with
+        {
+            Entries = Entries.Add(entry with { Payload = entry.Payload.ToArray() }),
+        };
 
     /// <summary>
     /// Returns the prefix that a leader is certain to have: up to the commit index, or up to that of an earlier loss.
     /// </summary>
     internal GroupState ToCommitted() =>
-        Committed is { } earlier && earlier.Last.Index >= Hard.Commit ? earlier : TruncateAfter(Math.Max(Hard.Commit.Value, Base.Index.Value)) with { Committed = null };
+        Committed is { } earlier && earlier.Last.Index >= Hard.Commit
+            ? earlier
+            : TruncateAfter(Math.Max(Hard.Commit.Value, Base.Index.Value)) with
+            {
+                Committed = null,
+            };
 
     private GroupState TruncateAfter(ulong index) =>
         index >= Last.Index.Value ? this : this with { Entries = Entries.Take((int)(index - Base.Index.Value)) };

@@ -15,7 +15,9 @@ internal ref struct LazyAssertionMessage
     public LazyAssertionMessage(int literalLength, int formattedCount, bool holds, out bool isNeeded)
     {
         isNeeded = !holds;
-        _text = holds ? default : new DefaultInterpolatedStringHandler(literalLength, formattedCount, CultureInfo.InvariantCulture);
+        _text = holds
+            ? default
+            : new DefaultInterpolatedStringHandler(literalLength, formattedCount, CultureInfo.InvariantCulture);
     }
 
     public void AppendLiteral(string value) => _text.AppendLiteral(value);

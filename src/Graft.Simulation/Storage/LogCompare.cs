@@ -8,7 +8,10 @@ namespace Graft.Simulation.Storage;
 internal static class LogCompare
 {
     /// <returns>Null if they are equal.</returns>
-    internal static string? Differ(ImmutableSortedDictionary<ulong, GroupState> wanted, ImmutableSortedDictionary<ulong, GroupState> found)
+    internal static string? Differ(
+        ImmutableSortedDictionary<ulong, GroupState> wanted,
+        ImmutableSortedDictionary<ulong, GroupState> found
+    )
     {
         foreach ((ulong id, GroupState state) in wanted)
         {
@@ -62,9 +65,10 @@ internal static class LogCompare
 
     internal static string? Differ(in LogStart wanted, in LogStart found) =>
         wanted.At != found.At ? $"start {found.At} instead of {wanted.At}"
-        : wanted.MembershipIndex != found.MembershipIndex || !wanted.Membership.Span.SequenceEqual(found.Membership.Span)
+        : wanted.MembershipIndex != found.MembershipIndex
+        || !wanted.Membership.Span.SequenceEqual(found.Membership.Span)
             ? $"membership at the start, of {found.MembershipIndex} ({found.Membership.Length} B) instead of {wanted.MembershipIndex} ({wanted.Membership.Length} B)"
-            : null;
+        : null;
 
     /// <returns>Null if both have the same entries from <paramref name="first"/> to <paramref name="last"/>.</returns>
     internal static string? DifferInEntries(GroupState wanted, GroupState found, ulong first, ulong last)
@@ -73,7 +77,9 @@ internal static class LogCompare
         {
             if (!wanted.Knows(index) || !found.Knows(index))
             {
-                return FormattableString.Invariant($"entry {index} is {(found.Knows(index) ? found.At(index).ToString() : "nothing")} instead of {(wanted.Knows(index) ? wanted.At(index).ToString() : "nothing")}");
+                return FormattableString.Invariant(
+                    $"entry {index} is {(found.Knows(index) ? found.At(index).ToString() : "nothing")} instead of {(wanted.Knows(index) ? wanted.At(index).ToString() : "nothing")}"
+                );
             }
 
             if (!AreEqual(wanted.At(index), found.At(index)))
@@ -87,9 +93,16 @@ internal static class LogCompare
 
     // A write that spans several batches stores its commit index in the first, so a crash in between leaves the index
     // past the end of the log.
-    private static HardState Clamped(GroupState state) => state.Hard with { Commit = LogIndex.Min(state.Hard.Commit, state.Last.Index) };
+    private static HardState Clamped(GroupState state) =>
+        state.Hard with
+        {
+            Commit = LogIndex.Min(state.Hard.Commit, state.Last.Index),
+        };
 
     internal static bool AreEqual(in StoredEntry one, in StoredEntry other) =>
-        one.Id == other.Id && one.Kind == other.Kind && one.Checksum == other.Checksum && one.IsHeaderOnly == other.IsHeaderOnly
+        one.Id == other.Id
+        && one.Kind == other.Kind
+        && one.Checksum == other.Checksum
+        && one.IsHeaderOnly == other.IsHeaderOnly
         && (one.Payload.Equals(other.Payload) || one.Payload.Span.SequenceEqual(other.Payload.Span));
 }

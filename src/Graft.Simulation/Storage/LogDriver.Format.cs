@@ -64,7 +64,8 @@ internal sealed partial class LogDriver
     }
 
     private static bool IsSlot(ReadOnlySpan<byte> bytes, int at) =>
-        at + 64 <= bytes.Length && bytes[at..].StartsWith("GRAFTID1"u8)
+        at + 64 <= bytes.Length
+        && bytes[at..].StartsWith("GRAFTID1"u8)
         && BinaryPrimitives.ReadUInt32LittleEndian(bytes[(at + 60)..]) == Crc32C.Of(bytes.Slice(at, 60));
 
     // Every group touched by this batch or the previous one must have a row (format section 2.3), and every truncation
@@ -77,7 +78,10 @@ internal sealed partial class LogDriver
         {
             (SortedSet<ulong> rows, SortedSet<(ulong Group, ulong After)> truncations) = ReadBatch(batch);
             _written.Truncated.ExceptWith(truncations);
-            Require(_written.Truncated.Count == 0, $"batch {batch} has no record of the truncation of group {string.Join(", ", _written.Truncated)}");
+            Require(
+                _written.Truncated.Count == 0,
+                $"batch {batch} has no record of the truncation of group {string.Join(", ", _written.Truncated)}"
+            );
             SortedSet<ulong> wanted = [.. touched];
             if (_touchedBefore.Batch == batch - 1)
             {
@@ -96,20 +100,31 @@ internal sealed partial class LogDriver
     {
         SortedSet<ulong> rows = [];
         SortedSet<(ulong Group, ulong After)> truncations = [];
-        foreach (string path in Disk.VisibleFiles.Where(path => path.EndsWith(".log", StringComparison.Ordinal)).TakeLast(1))
+        foreach (
+            string path in Disk.VisibleFiles.Where(path => path.EndsWith(".log", StringComparison.Ordinal)).TakeLast(1)
+        )
         {
             uint number = NumberOf(path);
             ReadOnlySpan<byte> bytes = Disk.ReadVisible(path);
             for (int at = 4096; at + 64 <= bytes.Length; at += 8)
             {
-                if (bytes[at + 60] is not (4 or 9) || BinaryPrimitives.ReadUInt64LittleEndian(bytes[(at + 16)..]) != batch || !IsRecord(bytes[at..], number))
+                if (
+                    bytes[at + 60] is not (4 or 9)
+                    || BinaryPrimitives.ReadUInt64LittleEndian(bytes[(at + 16)..]) != batch
+                    || !IsRecord(bytes[at..], number)
+                )
                 {
                     continue;
                 }
 
                 if (bytes[at + 60] == 4)
                 {
-                    truncations.Add((BinaryPrimitives.ReadUInt64LittleEndian(bytes[(at + 24)..]), BinaryPrimitives.ReadUInt64LittleEndian(bytes[(at + 32)..])));
+                    truncations.Add(
+                        (
+                            BinaryPrimitives.ReadUInt64LittleEndian(bytes[(at + 24)..]),
+                            BinaryPrimitives.ReadUInt64LittleEndian(bytes[(at + 32)..])
+                        )
+                    );
                 }
                 else
                 {
@@ -163,10 +178,15 @@ internal sealed partial class LogDriver
     }
 
     private static uint NumberOf(string path) =>
-        uint.Parse(Path.GetFileNameWithoutExtension(path), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+        uint.Parse(
+            Path.GetFileNameWithoutExtension(path),
+            NumberStyles.AllowHexSpecifier,
+            CultureInfo.InvariantCulture
+        );
 
     private bool IsRecord(ReadOnlySpan<byte> bytes, uint number) =>
         BinaryPrimitives.ReadUInt32LittleEndian(bytes[56..]) == number
-        && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == (Crc32C.Of(bytes[4..64]) ^ (uint)(_options.Salt & uint.MaxValue))
+        && BinaryPrimitives.ReadUInt32LittleEndian(bytes)
+            == (Crc32C.Of(bytes[4..64]) ^ (uint)(_options.Salt & uint.MaxValue))
         && BinaryPrimitives.ReadUInt16LittleEndian(bytes[62..]) == (ushort)((_options.Salt >> 32) & ushort.MaxValue);
 }

@@ -23,7 +23,9 @@ internal sealed partial class LogDriver
         Require(log.Incarnation > _incarnation, $"incarnation {log.Incarnation} after {_incarnation}");
         _incarnation = log.Incarnation;
         ImmutableSortedDictionary<ulong, GroupState> found = Collect(log);
-        ImmutableSortedDictionary<ulong, GroupState> matched = IsCorrupted ? ValidateCorrupted(log, found, newest) : ValidateIntact(log, found, wasInterrupted);
+        ImmutableSortedDictionary<ulong, GroupState> matched = IsCorrupted
+            ? ValidateCorrupted(log, found, newest)
+            : ValidateIntact(log, found, wasInterrupted);
         ulong since = IsCorrupted ? newest : _durableBatch + 1;
         if (IsCorrupted)
         {
@@ -88,24 +90,37 @@ internal sealed partial class LogDriver
 
         judge.Open();
         judge.Log!.Dispose();
-        if (_isWriting && _live.FirstOrDefault(group => group.Value.Last.Index > group.Value.Start.At.Index) is { Value: { } state } some)
+        if (
+            _isWriting
+            && _live.FirstOrDefault(group => group.Value.Last.Index > group.Value.Start.At.Index)
+                is { Value: { } state } some
+        )
         {
             Read(new GroupId(some.Key), state.Last.Index.Value, state.Last.Index.Value, mayFail: true);
         }
     }
 
     private ImmutableSortedDictionary<ulong, GroupState> ValidateIntact(
-        WriteAheadLog log, ImmutableSortedDictionary<ulong, GroupState> found, bool wasInterrupted)
+        WriteAheadLog log,
+        ImmutableSortedDictionary<ulong, GroupState> found,
+        bool wasInterrupted
+    )
     {
         string notes = string.Join(' ', log.Recovery.Notes);
         Require(WasEverCorrupted || !log.Recovery.IsDamaged, $"an honest disk is called damaged: {notes}");
         Require(WasEverCorrupted || !log.Recovery.MayLackGroups, $"groups may be missing from an honest disk: {notes}");
-        Require(log.DurableBatch >= _durableBatch, $"the log goes on from batch {log.DurableBatch} after {_durableBatch}: {notes}");
+        Require(
+            log.DurableBatch >= _durableBatch,
+            $"the log goes on from batch {log.DurableBatch} after {_durableBatch}: {notes}"
+        );
         Require(!_clean.Must || log.Recovery.WasClean, $"the log was closed in order and isn't called so: {notes}");
         Require(_clean.May || !log.Recovery.WasClean, $"the log is called clean and wasn't closed in order: {notes}");
         if (wasInterrupted)
         {
-            (_acknowledged, _inFlight) = (WithCommitOf(_acknowledged, found), _inFlight is null ? null : WithCommitOf(_inFlight, found));
+            (_acknowledged, _inFlight) = (
+                WithCommitOf(_acknowledged, found),
+                _inFlight is null ? null : WithCommitOf(_inFlight, found)
+            );
         }
 
         string? difference = LogCompare.Differ(_acknowledged, found);
@@ -115,14 +130,19 @@ internal sealed partial class LogDriver
         }
 
         string? other = _inFlight is null ? "none" : LogCompare.Differ(_inFlight, found);
-        Require(other is null, $"the log isn't what was acknowledged ({difference}), nor that with what was in flight ({other}). {notes}");
+        Require(
+            other is null,
+            $"the log isn't what was acknowledged ({difference}), nor that with what was in flight ({other}). {notes}"
+        );
         return Known(_inFlight!, found);
     }
 
     // An interrupted recovery may have stored the lower commit index of a log that it found shorter. The commit index
     // is only a hint.
     private static ImmutableSortedDictionary<ulong, GroupState> WithCommitOf(
-        ImmutableSortedDictionary<ulong, GroupState> wanted, ImmutableSortedDictionary<ulong, GroupState> found)
+        ImmutableSortedDictionary<ulong, GroupState> wanted,
+        ImmutableSortedDictionary<ulong, GroupState> found
+    )
     {
         ImmutableSortedDictionary<ulong, GroupState>.Builder lowered = wanted.ToBuilder();
         foreach ((ulong id, GroupState state) in found)
@@ -138,7 +158,10 @@ internal sealed partial class LogDriver
 
     // After corruption, data must be as acknowledged or reported as lost, and never wrong.
     private ImmutableSortedDictionary<ulong, GroupState> ValidateCorrupted(
-        WriteAheadLog log, ImmutableSortedDictionary<ulong, GroupState> found, ulong newest)
+        WriteAheadLog log,
+        ImmutableSortedDictionary<ulong, GroupState> found,
+        ulong newest
+    )
     {
         string notes = string.Join(' ', log.Recovery.Notes);
 
@@ -167,24 +190,45 @@ internal sealed partial class LogDriver
 
             isAnyLost = true;
             Losses++;
-            GroupState[] known = [.. right.Where(candidate => candidate.ContainsKey(group.Id.Value)).Select(candidate => candidate[group.Id.Value])];
-            Require(known.Length == 0 || known.Any(candidate => DifferWhereLost(candidate, state) is null) || IsEarlierIncarnation(group.Id, state, known), $"g{group.Id.Value} lost entries, and {(known.Length == 0 ? "" : DifferWhereLost(known[0], state))}. {notes}");
+            GroupState[] known =
+            [
+                .. right
+                    .Where(candidate => candidate.ContainsKey(group.Id.Value))
+                    .Select(candidate => candidate[group.Id.Value]),
+            ];
+            Require(
+                known.Length == 0
+                    || known.Any(candidate => DifferWhereLost(candidate, state) is null)
+                    || IsEarlierIncarnation(group.Id, state, known),
+                $"g{group.Id.Value} lost entries, and {(known.Length == 0 ? "" : DifferWhereLost(known[0], state))}. {notes}"
+            );
         }
 
         right.RemoveAll(candidate => DifferBesidesLosses(log, candidate, found) is not null);
         Require(right.Count > 0, $"rot went unseen: {DifferBesidesLosses(log, _acknowledged, found)}. {notes}");
-        Require(log.Recovery.IsDamaged || !isAnyLost || right[0].Values.Any(group => group.Lost is not null), $"entries are lost and the report says nothing: {notes}");
+        Require(
+            log.Recovery.IsDamaged || !isAnyLost || right[0].Values.Any(group => group.Lost is not null),
+            $"entries are lost and the report says nothing: {notes}"
+        );
         return Known(right[0], found);
     }
 
     // A case that the format can't detect (section 1): everything since the group's removal is lost, so its previous
     // incarnation reappears, with an unknown loss.
     private bool IsEarlierIncarnation(GroupId group, GroupState state, GroupState[] known) =>
-        state.Lost is { HighestAcknowledged: null } && _history.Exists(earlier =>
-            earlier.State.TryGetValue(group.Value, out GroupState? former) && known.All(candidate => former.Life < candidate.Life) && DifferWhereLost(former, state) is null);
+        state.Lost is { HighestAcknowledged: null }
+        && _history.Exists(earlier =>
+            earlier.State.TryGetValue(group.Value, out GroupState? former)
+            && known.All(candidate => former.Life < candidate.Life)
+            && DifferWhereLost(former, state) is null
+        );
 
     // Groups without a reported loss must be complete, and all from the same point in time.
-    private static string? DifferBesidesLosses(WriteAheadLog log, ImmutableSortedDictionary<ulong, GroupState> wanted, ImmutableSortedDictionary<ulong, GroupState> found)
+    private static string? DifferBesidesLosses(
+        WriteAheadLog log,
+        ImmutableSortedDictionary<ulong, GroupState> wanted,
+        ImmutableSortedDictionary<ulong, GroupState> found
+    )
     {
         foreach ((ulong id, GroupState state) in wanted)
         {
@@ -222,7 +266,10 @@ internal sealed partial class LogDriver
                 return $"it says that it acknowledged up to {highest}, and it did up to {wanted.Last}";
             }
 
-            if (wanted.Lost is { } earlier && !(earlier.HighestAcknowledged is { } before && highest.IsAtLeastAsUpToDateAs(before)))
+            if (
+                wanted.Lost is { } earlier
+                && !(earlier.HighestAcknowledged is { } before && highest.IsAtLeastAsUpToDateAs(before))
+            )
             {
                 return $"it says that it acknowledged up to {highest}, and earlier {earlier.HighestAcknowledged?.ToString() ?? "didn't know"}";
             }
@@ -253,7 +300,9 @@ internal sealed partial class LogDriver
 
     // Returns the recovered state, plus the compacted entries that only the model retains.
     private ImmutableSortedDictionary<ulong, GroupState> Known(
-        ImmutableSortedDictionary<ulong, GroupState> wanted, ImmutableSortedDictionary<ulong, GroupState> found)
+        ImmutableSortedDictionary<ulong, GroupState> wanted,
+        ImmutableSortedDictionary<ulong, GroupState> found
+    )
     {
         ImmutableSortedDictionary<ulong, GroupState>.Builder known = found.ToBuilder();
         foreach ((ulong id, GroupState state) in found)
@@ -265,7 +314,10 @@ internal sealed partial class LogDriver
             else if (richer is not null)
             {
                 // The in-flight batch may have been read, and with it a later commit index.
-                GroupState latest = _inFlight?.GetValueOrDefault(id) is { } inFlight && inFlight.Life == richer.Life ? inFlight : richer;
+                GroupState latest =
+                    _inFlight?.GetValueOrDefault(id) is { } inFlight && inFlight.Life == richer.Life
+                        ? inFlight
+                        : richer;
                 known[id] = state with { Life = richer.Life, Committed = latest.ToCommitted() };
             }
         }
@@ -275,11 +327,20 @@ internal sealed partial class LogDriver
 
     private ImmutableSortedDictionary<ulong, GroupState> Collect(WriteAheadLog log)
     {
-        ImmutableSortedDictionary<ulong, GroupState>.Builder found = ImmutableSortedDictionary.CreateBuilder<ulong, GroupState>();
+        ImmutableSortedDictionary<ulong, GroupState>.Builder found = ImmutableSortedDictionary.CreateBuilder<
+            ulong,
+            GroupState
+        >();
         foreach (RecoveredGroup group in log.Recovery.Groups)
         {
-            Require(log.LastOf(group.Id) == group.Last, $"g{group.Id.Value} ends at {log.LastOf(group.Id)} and was reported to end at {group.Last}");
-            found.Add(group.Id.Value, new GroupState(group.HardState, group.Start, group.Start.At, ReadAll(log, group), group.Lost));
+            Require(
+                log.LastOf(group.Id) == group.Last,
+                $"g{group.Id.Value} ends at {log.LastOf(group.Id)} and was reported to end at {group.Last}"
+            );
+            found.Add(
+                group.Id.Value,
+                new GroupState(group.HardState, group.Start, group.Start.At, ReadAll(log, group), group.Lost)
+            );
         }
 
         return found.ToImmutable();
@@ -295,21 +356,27 @@ internal sealed partial class LogDriver
         while (next <= group.Last.Index.Value)
         {
             LogReadOutcome outcome = log.Read(group.Id, new LogIndex(next), group.Last.Index, _buffer);
-            Require(outcome == LogReadOutcome.Read && _buffer.Entries.Count > 0, $"g{group.Id.Value} {group.Start.At}..{group.Last} was recovered and {next} reads as {outcome}. {string.Join(' ', log.Recovery.Notes)}");
+            Require(
+                outcome == LogReadOutcome.Read && _buffer.Entries.Count > 0,
+                $"g{group.Id.Value} {group.Start.At}..{group.Last} was recovered and {next} reads as {outcome}. {string.Join(' ', log.Recovery.Notes)}"
+            );
             foreach (StoredEntry entry in _buffer.Entries)
             {
                 StoredEntry kept = Keep(model, entry, next);
-                for (; run < group.Log.Length && group.Log[run].Last.Value < next; run++)
-                {
-                }
+                for (; run < group.Log.Length && group.Log[run].Last.Value < next; run++) { }
 
-                Require(run < group.Log.Length && group.Log[run].First.Value <= next && group.Log[run].Term == kept.Id.Term, $"g{group.Id.Value} {kept} doesn't lie in {string.Join(' ', group.Log)}");
+                Require(
+                    run < group.Log.Length && group.Log[run].First.Value <= next && group.Log[run].Term == kept.Id.Term,
+                    $"g{group.Id.Value} {kept} doesn't lie in {string.Join(' ', group.Log)}"
+                );
                 if (kept.Kind == EntryKind.Membership)
                 {
                     Require(
-                        memberships < group.Memberships.Length && group.Memberships[memberships].Index == kept.Id.Index
-                        && group.Memberships[memberships].Membership.Span.SequenceEqual(kept.Payload.Span),
-                        $"g{group.Id.Value} doesn't report the membership in {kept}");
+                        memberships < group.Memberships.Length
+                            && group.Memberships[memberships].Index == kept.Id.Index
+                            && group.Memberships[memberships].Membership.Span.SequenceEqual(kept.Payload.Span),
+                        $"g{group.Id.Value} doesn't report the membership in {kept}"
+                    );
                     memberships++;
                 }
 
@@ -318,7 +385,10 @@ internal sealed partial class LogDriver
             }
         }
 
-        Require(memberships == group.Memberships.Length, $"g{group.Id.Value} reports {group.Memberships.Length} memberships and has {memberships}");
+        Require(
+            memberships == group.Memberships.Length,
+            $"g{group.Id.Value} reports {group.Memberships.Length} memberships and has {memberships}"
+        );
         return entries;
     }
 
@@ -326,7 +396,12 @@ internal sealed partial class LogDriver
     // creation, reuse that instead.
     private static StoredEntry Keep(GroupState? model, in StoredEntry entry, ulong index)
     {
-        if (model is not null && model.Knows(index) && model.At(index) is var known && LogCompare.AreEqual(known, entry))
+        if (
+            model is not null
+            && model.Knows(index)
+            && model.At(index) is var known
+            && LogCompare.AreEqual(known, entry)
+        )
         {
             return known;
         }

@@ -25,7 +25,10 @@ internal sealed partial class LogDriver
     private readonly Dictionary<LogWrite, int> _staged = [];
 
     private ImmutableSortedDictionary<ulong, GroupState> _live = ImmutableSortedDictionary<ulong, GroupState>.Empty;
-    private ImmutableSortedDictionary<ulong, GroupState> _acknowledged = ImmutableSortedDictionary<ulong, GroupState>.Empty;
+    private ImmutableSortedDictionary<ulong, GroupState> _acknowledged = ImmutableSortedDictionary<
+        ulong,
+        GroupState
+    >.Empty;
     private ImmutableSortedDictionary<ulong, GroupState>? _inFlight;
 
     // The acknowledged state after each batch. If the last batches are corrupted entirely, no trace of them remains.
@@ -83,27 +86,34 @@ internal sealed partial class LogDriver
     internal ImmutableSortedDictionary<ulong, GroupState> Live => _live;
 
     /// <summary>Creates a driver with the same history for another disk, with no log open.</summary>
-    internal LogDriver On(SimulatedDisk disk) => new(disk, _options)
-    {
-        _live = _live,
-        _acknowledged = _acknowledged,
-        _inFlight = _inFlight,
-        _history = _history,
-        _durableBatch = _durableBatch,
-        _newest = _newest,
-        _lives = _lives,
-        _incarnation = _incarnation,
-        _clean = _clean,
-        IsCorrupted = IsCorrupted,
-        WasEverCorrupted = WasEverCorrupted,
-    };
+    internal LogDriver On(SimulatedDisk disk) =>
+        new(disk, _options)
+        {
+            _live = _live,
+            _acknowledged = _acknowledged,
+            _inFlight = _inFlight,
+            _history = _history,
+            _durableBatch = _durableBatch,
+            _newest = _newest,
+            _lives = _lives,
+            _incarnation = _incarnation,
+            _clean = _clean,
+            IsCorrupted = IsCorrupted,
+            WasEverCorrupted = WasEverCorrupted,
+        };
 
-    internal GroupState Of(GroupId group) => _live.TryGetValue(group.Value, out GroupState? state) ? state : GroupState.Empty;
+    internal GroupState Of(GroupId group) =>
+        _live.TryGetValue(group.Value, out GroupState? state) ? state : GroupState.Empty;
 
     /// <summary>Stages as much of a write as fits, and updates the model with the accepted part.</summary>
     internal StageOutcome Stage(LogWrite write)
     {
-        GroupState before = _live.TryGetValue(write.Group.Value, out GroupState? former) ? former : GroupState.Empty with { Life = ++_lives };
+        GroupState before = _live.TryGetValue(write.Group.Value, out GroupState? former)
+            ? former
+            : GroupState.Empty with
+            {
+                Life = ++_lives,
+            };
         int staged = _staged.TryGetValue(write, out int known) ? known : -1;
         StageOutcome outcome = Log!.Stage(write);
         Settle();
@@ -121,7 +131,10 @@ internal sealed partial class LogDriver
             _staged[write] = now;
         }
 
-        Require(Log.LastOf(write.Group) == Of(write.Group).Last, $"g{write.Group.Value} ends at {Log.LastOf(write.Group)} in memory instead of {Of(write.Group).Last}");
+        Require(
+            Log.LastOf(write.Group) == Of(write.Group).Last,
+            $"g{write.Group.Value} ends at {Log.LastOf(write.Group)} in memory instead of {Of(write.Group).Last}"
+        );
         if (outcome == StageOutcome.Staged)
         {
             _staged.Remove(write);
@@ -150,12 +163,18 @@ internal sealed partial class LogDriver
         _isWriting = false;
         foreach (LogWrite write in _written.Writes)
         {
-            Require(token.Covers(write), $"the flush of batch {token.Batch} doesn't cover a write of batch {write.Batch}");
+            Require(
+                token.Covers(write),
+                $"the flush of batch {token.Batch} doesn't cover a write of batch {write.Batch}"
+            );
         }
 
         foreach (LogWrite write in _inBatch.Writes)
         {
-            Require(!token.Covers(write), $"the flush of batch {token.Batch} covers a write of batch {write.Batch}, which isn't written");
+            Require(
+                !token.Covers(write),
+                $"the flush of batch {token.Batch} covers a write of batch {write.Batch}, which isn't written"
+            );
         }
 
         CheckFormat(token.Batch);
@@ -235,16 +254,25 @@ internal sealed partial class LogDriver
         GroupState state = Of(group);
         bool isThere = first > state.Start.At.Index.Value && first <= state.Last.Index.Value;
         Require(
-            outcome == LogReadOutcome.Damaged ? mayFail || IsCorrupted : (outcome == LogReadOutcome.Read) == (isThere || first > last),
-            $"reading g{group.Value} {first}..{last} gives {outcome}, and the group has {state.Start.At.Index.Value + 1}..{state.Last.Index.Value}");
+            outcome == LogReadOutcome.Damaged
+                ? mayFail || IsCorrupted
+                : (outcome == LogReadOutcome.Read) == (isThere || first > last),
+            $"reading g{group.Value} {first}..{last} gives {outcome}, and the group has {state.Start.At.Index.Value + 1}..{state.Last.Index.Value}"
+        );
         ulong index = first;
         foreach (StoredEntry entry in _buffer.Entries)
         {
-            Require(state.Knows(index) && index <= last && LogCompare.AreEqual(state.At(index), entry), $"g{group.Value} entry {index} reads as {entry} instead of {(state.Knows(index) ? state.At(index).ToString() : "nothing")}");
+            Require(
+                state.Knows(index) && index <= last && LogCompare.AreEqual(state.At(index), entry),
+                $"g{group.Value} entry {index} reads as {entry} instead of {(state.Knows(index) ? state.At(index).ToString() : "nothing")}"
+            );
             index++;
         }
 
-        Require(outcome != LogReadOutcome.Read || first > last || index > first, $"reading g{group.Value} {first}..{last} brings nothing");
+        Require(
+            outcome != LogReadOutcome.Read || first > last || index > first,
+            $"reading g{group.Value} {first}..{last} brings nothing"
+        );
     }
 
     internal static void Require(bool holds, string what)
@@ -255,7 +283,10 @@ internal sealed partial class LogDriver
         }
     }
 
-    internal static void Require(bool holds, [InterpolatedStringHandlerArgument(nameof(holds))] ref LazyAssertionMessage what)
+    internal static void Require(
+        bool holds,
+        [InterpolatedStringHandlerArgument(nameof(holds))] ref LazyAssertionMessage what
+    )
     {
         if (!holds)
         {

@@ -33,7 +33,11 @@ public sealed partial class LogWorld
     {
         if (_options.FalseWrites && _faults.Chance(15))
         {
-            _disk.FailCall(DiskCall.Write, _faults.Next(1, 6), _faults.Chance(500) ? DiskFault.LostWrite : DiskFault.MisdirectedWrite);
+            _disk.FailCall(
+                DiskCall.Write,
+                _faults.Next(1, 6),
+                _faults.Chance(500) ? DiskFault.LostWrite : DiskFault.MisdirectedWrite
+            );
         }
 
         if (_options.FalseWrites && _faults.Chance(10))
@@ -107,7 +111,12 @@ public sealed partial class LogWorld
         int count = _faults.Chance(700) ? 1 : _faults.Next(2, 4);
         for (int i = 0; i < count; i++)
         {
-            string[] files = [.. _disk.DurableFiles.Intersect(_disk.VisibleFiles, StringComparer.Ordinal).Where(path => path.EndsWith(".log", StringComparison.Ordinal))];
+            string[] files =
+            [
+                .. _disk
+                    .DurableFiles.Intersect(_disk.VisibleFiles, StringComparer.Ordinal)
+                    .Where(path => path.EndsWith(".log", StringComparison.Ordinal)),
+            ];
             if (files.Length == 0)
             {
                 return;
@@ -165,7 +174,9 @@ public sealed partial class LogWorld
                 default:
                     int sectors = _faults.Chance(300) ? bytes.Length / 512 : _faults.Next(1, 16);
                     int from = sectors * 512 >= bytes.Length ? 0 : at / 512 * 512;
-                    Trace(string.Create(CultureInfo.InvariantCulture, $"{sectors} sectors of {file} @{from} are zeros"));
+                    Trace(
+                        string.Create(CultureInfo.InvariantCulture, $"{sectors} sectors of {file} @{from} are zeros")
+                    );
                     for (int sector = 0; sector < sectors && from + (sector * 512) < bytes.Length; sector++)
                     {
                         _disk.LoseSector(file, from + (sector * 512), LostSectorContent.Zeros);

@@ -144,7 +144,10 @@ public sealed partial class LogWorld
         }
         catch (StorageFailedException failed)
         {
-            LogDriver.Require(_options.FailsCalls || _options.Rots || _options.FalseWrites, $"storage failed on a disk without faults: {failed.Message}");
+            LogDriver.Require(
+                _options.FailsCalls || _options.Rots || _options.FalseWrites,
+                $"storage failed on a disk without faults: {failed.Message}"
+            );
             Trace($"failed: {failed.Operation} {failed.Path}");
             if (_driver.Log is not null)
             {
@@ -170,7 +173,12 @@ public sealed partial class LogWorld
             }
 
             _driver.Open();
-            Trace(string.Create(CultureInfo.InvariantCulture, $"opened, incarnation {_driver.Log!.Incarnation}, batch {_driver.Log.DurableBatch}: {string.Join(' ', _driver.Log.Recovery.Notes)}"));
+            Trace(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"opened, incarnation {_driver.Log!.Incarnation}, batch {_driver.Log.DurableBatch}: {string.Join(' ', _driver.Log.Recovery.Notes)}"
+                )
+            );
             if (_options.FillsDisk && _faults.Chance(500))
             {
                 _disk.QuotaBytes = null;
@@ -183,7 +191,10 @@ public sealed partial class LogWorld
         }
         catch (StorageFailedException failed)
         {
-            LogDriver.Require(_options.FailsCalls || _options.FillsDisk, $"a start failed on a disk without faults: {failed.Message}");
+            LogDriver.Require(
+                _options.FailsCalls || _options.FillsDisk,
+                $"a start failed on a disk without faults: {failed.Message}"
+            );
             Trace($"a start failed: {failed.Operation} {failed.Path}");
             EndProcess(isPowerLost: _faults.Chance(700));
             if (failed.InnerException is DiskException { Error: DiskError.NoSpace })
@@ -204,16 +215,16 @@ public sealed partial class LogWorld
         if (_options.Maintains > 0 && _acts.Chance(_options.Maintains))
         {
             int rounds = _acts.Next(1, 5);
-            while (rounds-- > 0 && _driver.Maintain())
-            {
-            }
+            while (rounds-- > 0 && _driver.Maintain()) { }
 
             return;
         }
 
         if (_options.FillsDisk && _faults.Chance(30))
         {
-            _disk.QuotaBytes = _disk.QuotaBytes is null ? _disk.UsedBytes + _faults.Next(0, (int)_options.Log.SegmentBytes * 2) : null;
+            _disk.QuotaBytes = _disk.QuotaBytes is null
+                ? _disk.UsedBytes + _faults.Next(0, (int)_options.Log.SegmentBytes * 2)
+                : null;
             Trace(_disk.QuotaBytes is null ? "space again" : "the disk fills");
         }
 
@@ -360,18 +371,14 @@ public sealed partial class LogWorld
             log.Stage(write);
             LogDriver.Require(false, "a log that failed takes more");
         }
-        catch (StorageFailedException)
-        {
-        }
+        catch (StorageFailedException) { }
 
         try
         {
             log.Flush();
             LogDriver.Require(false, "a log that failed flushes again");
         }
-        catch (StorageFailedException)
-        {
-        }
+        catch (StorageFailedException) { }
     }
 
     private void CheckReads(int count)
@@ -382,7 +389,9 @@ public sealed partial class LogWorld
             GroupState state = _driver.Of(group);
             ulong last = state.Last.Index.Value;
             ulong start = state.Start.At.Index.Value;
-            ulong first = _acts.Chance(700) ? start + 1 + _acts.NextBelow(Math.Max(1, last - start)) : _acts.NextBelow(last + 3);
+            ulong first = _acts.Chance(700)
+                ? start + 1 + _acts.NextBelow(Math.Max(1, last - start))
+                : _acts.NextBelow(last + 3);
             _driver.Read(group, first, first + _acts.NextBelow(20), mayFail: _options.FailsCalls);
         }
     }
@@ -406,7 +415,10 @@ public sealed partial class LogWorld
         CommitOne();
         live = Math.Max(live, LiveBytes());
         long bound = (8 * live) + (10 * _options.Log.SegmentBytes);
-        LogDriver.Require(_driver.Log!.DiskBytes <= bound, $"{_driver.Log.DiskBytes} bytes on disk for {live} bytes of entries");
+        LogDriver.Require(
+            _driver.Log!.DiskBytes <= bound,
+            $"{_driver.Log.DiskBytes} bytes on disk for {live} bytes of entries"
+        );
     }
 
     private long LiveBytes()
@@ -427,7 +439,7 @@ public sealed partial class LogWorld
     {
         Mix((ulong)_disk.CallCount);
         Mix((ulong)what.Length);
-        _trace?.Invoke(string.Create(CultureInfo.InvariantCulture, $"{_steps,5} {_disk.CallCount,6}  {what}"));
+        _trace?.Invoke(string.Create(CultureInfo.InvariantCulture, $"{_steps, 5} {_disk.CallCount, 6}  {what}"));
     }
 
     private void Mix(ulong value) => _digest = unchecked((_digest ^ value) * 1099511628211);

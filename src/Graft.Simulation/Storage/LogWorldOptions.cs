@@ -29,7 +29,13 @@ internal sealed class LogWorldOptions
         };
         Groups = random.Chance(300) ? 1 : random.Next(2, 12);
         Steps = random.Next(40, 400);
-        Largest = random.Next(0, 3) switch { 0 => 64, 1 => 512, 2 => 4096, _ => Log.MaxPayloadBytes };
+        Largest = random.Next(0, 3) switch
+        {
+            0 => 64,
+            1 => 512,
+            2 => 4096,
+            _ => Log.MaxPayloadBytes,
+        };
         BatchWrites = random.Next(1, 6);
         Compacts = random.Next(0, 150);
         Rolls = random.Next(0, 3) == 0 ? 0 : random.Next(50, 500);
@@ -73,8 +79,18 @@ internal sealed class LogWorldOptions
         Name("beside", Overlaps);
         _names.Add(Disk.Journal.ToString());
         _names.Add(Disk.FailedFlush.ToString());
-        _names.AddRange(new[] { (DiesInCalls, "dies-in-calls"), (FailsCalls, "fails-calls"), (FillsDisk, "fills-disk"), (Rots, "rots"), (FalseWrites, "false-writes") }
-            .Where(flag => flag.Item1).Select(flag => flag.Item2));
+        _names.AddRange(
+            new[]
+            {
+                (DiesInCalls, "dies-in-calls"),
+                (FailsCalls, "fails-calls"),
+                (FillsDisk, "fills-disk"),
+                (Rots, "rots"),
+                (FalseWrites, "false-writes"),
+            }
+                .Where(flag => flag.Item1)
+                .Select(flag => flag.Item2)
+        );
     }
 
     internal LogOptions Log { get; }

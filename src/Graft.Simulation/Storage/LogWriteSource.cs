@@ -39,13 +39,18 @@ internal sealed class LogWriteSource(SeededRandom random, LogWorldOptions option
         {
             ulong at = state.Start.At.Index.Value + 1 + random.NextBelow((ulong)state.LiveCount);
             at = random.Chance(400) ? last : at;
-            write.Start = new LogStart(state.IdAt(at), new LogIndex(random.NextBelow(at + 1)), Bytes(random.Next(0, 60)));
+            write.Start = new LogStart(
+                state.IdAt(at),
+                new LogIndex(random.NextBelow(at + 1)),
+                Bytes(random.Next(0, 60))
+            );
         }
         else if (random.Chance(20))
         {
             // A snapshot from the leader that is ahead of this log or conflicts with it.
             ulong at = Math.Max(last, state.Start.At.Index.Value) + 1 + random.NextBelow(50);
-            EntryId id = state.Committed is { } committed && committed.Knows(at) ? committed.IdAt(at) : EntryId.Of(++_term, at);
+            EntryId id =
+                state.Committed is { } committed && committed.Knows(at) ? committed.IdAt(at) : EntryId.Of(++_term, at);
             write.Start = new LogStart(id, new LogIndex(at), Bytes(random.Next(0, 60)));
             write.IsReset = random.Chance(500);
             last = at;
@@ -53,7 +58,10 @@ internal sealed class LogWriteSource(SeededRandom random, LogWorldOptions option
         }
         else if (state.LiveCount > 0 && random.Chance(80))
         {
-            ulong least = Math.Max(Math.Max(state.Hard.Commit.Value, state.Start.At.Index.Value), state.Committed?.Last.Index.Value ?? 0);
+            ulong least = Math.Max(
+                Math.Max(state.Hard.Commit.Value, state.Start.At.Index.Value),
+                state.Committed?.Last.Index.Value ?? 0
+            );
             if (least < last)
             {
                 last = least + random.NextBelow(last - least);
@@ -75,21 +83,34 @@ internal sealed class LogWriteSource(SeededRandom random, LogWorldOptions option
             NodeId? vote = random.Chance(700) ? new NodeId((ulong)random.Next(1, 9)) : null;
             ulong low = Math.Max(state.Hard.Commit.Value, write.Start?.At.Index.Value ?? 0);
             ulong commit = low >= now ? low : low + random.NextBelow(now - low + 1);
-            LogKind kind = state.Hard.Log != LogKind.Undecided ? state.Hard.Log : random.Next(0, 2) switch { 0 => LogKind.Undecided, 1 => LogKind.Full, _ => LogKind.HeadersOnly };
+            LogKind kind =
+                state.Hard.Log != LogKind.Undecided
+                    ? state.Hard.Log
+                    : random.Next(0, 2) switch
+                    {
+                        0 => LogKind.Undecided,
+                        1 => LogKind.Full,
+                        _ => LogKind.HeadersOnly,
+                    };
             write.HardState = new HardState(new Term(_term), vote, new LogIndex(Math.Min(commit, now)), kind);
         }
 
         return write;
     }
 
-    internal static string Describe(LogWrite write) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"g{write.Group.Value}{(write.IsRemoval ? " removed" : "")}{(write.HardState is { } hard ? $" {hard}" : "")}{(write.Start is { } start ? $" start {start.At}{(write.IsReset ? " reset" : "")}" : "")}{(write.TruncateAfter is { } after ? $" truncated after {after.Value}" : "")}{(write.ForgetsLoss ? " forgets its loss" : "")}{(write.Count > 0 ? $" {write.Entries[0].Id}..{write.Entries[^1].Id}" : "")}");
+    internal static string Describe(LogWrite write) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"g{write.Group.Value}{(write.IsRemoval ? " removed" : "")}{(write.HardState is { } hard ? $" {hard}" : "")}{(write.Start is { } start ? $" start {start.At}{(write.IsReset ? " reset" : "")}" : "")}{(write.TruncateAfter is { } after ? $" truncated after {after.Value}" : "")}{(write.ForgetsLoss ? " forgets its loss" : "")}{(write.Count > 0 ? $" {write.Entries[0].Id}..{write.Entries[^1].Id}" : "")}"
+        );
 
     private void AddEntries(LogWrite write, ulong last, GroupState? committed)
     {
         bool isLarge = random.Chance(options.Rolls);
-        int count = isLarge ? random.Next(1, 12) : random.Chance(850) ? random.Next(0, 3) : random.Next(4, 60);
+        int count =
+            isLarge ? random.Next(1, 12)
+            : random.Chance(850) ? random.Next(0, 3)
+            : random.Next(4, 60);
         for (int i = 0; i < count; i++)
         {
             last++;
@@ -99,12 +120,19 @@ internal sealed class LogWriteSource(SeededRandom random, LogWorldOptions option
                 continue;
             }
 
-            EntryKind kind = random.Next(0, 20) switch { 0 => EntryKind.NoOp, 1 => EntryKind.Membership, _ => EntryKind.Command };
+            EntryKind kind = random.Next(0, 20) switch
+            {
+                0 => EntryKind.NoOp,
+                1 => EntryKind.Membership,
+                _ => EntryKind.Command,
+            };
             int size = kind switch
             {
                 EntryKind.NoOp => 0,
                 EntryKind.Membership => random.Next(1, 100),
-                _ when isLarge => random.Chance(100) ? options.Log.MaxPayloadBytes : random.Next(0, Math.Min(options.Log.MaxPayloadBytes, 6000)),
+                _ when isLarge => random.Chance(100)
+                    ? options.Log.MaxPayloadBytes
+                    : random.Next(0, Math.Min(options.Log.MaxPayloadBytes, 6000)),
                 _ => random.Chance(50) ? 0 : random.Next(0, options.Largest),
             };
             byte[] payload = Bytes(size);
@@ -114,7 +142,10 @@ internal sealed class LogWriteSource(SeededRandom random, LogWorldOptions option
             }
 
             StoredEntry entry = StoredEntry.Born(EntryId.Of(_term, last), kind, payload);
-            LogDriver.Require(entry.Checksum == LogDriver.ChecksumOf(entry), $"the checksum of {entry} is {entry.Checksum:x8} instead of {LogDriver.ChecksumOf(entry):x8}");
+            LogDriver.Require(
+                entry.Checksum == LogDriver.ChecksumOf(entry),
+                $"the checksum of {entry} is {entry.Checksum:x8} instead of {LogDriver.ChecksumOf(entry):x8}"
+            );
             bool isHeader = kind == EntryKind.Command && random.Chance(30);
             write.Add(isHeader ? entry with { Payload = default, IsHeaderOnly = true } : entry);
         }

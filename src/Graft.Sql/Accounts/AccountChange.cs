@@ -11,7 +11,8 @@ public abstract record AccountChange(ulong Expected)
     /// <param name="Name">The account's name.</param>
     /// <param name="Rights">The account's new permissions.</param>
     /// <param name="Password">The verifier of a new password, or null to keep the current one.</param>
-    public sealed record Put(ulong Expected, string Name, AccountRights Rights, Verifier? Password) : AccountChange(Expected);
+    public sealed record Put(ulong Expected, string Name, AccountRights Rights, Verifier? Password)
+        : AccountChange(Expected);
 
     /// <summary>Removes an account and its tokens.</summary>
     /// <param name="Expected">The expected revision of the account list.</param>

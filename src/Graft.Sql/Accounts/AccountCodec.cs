@@ -171,7 +171,11 @@ internal static class AccountCodec
             tables[table] = (TableAccess)reader.ReadByte("what may be done with it") & TableAccess.Full;
         }
 
-        return new Account(name, new AccountRights((flags & 4) != 0, (TableAccess)flags & TableAccess.Full, tables.ToImmutable()), ReadVerifier(ref reader));
+        return new Account(
+            name,
+            new AccountRights((flags & 4) != 0, (TableAccess)flags & TableAccess.Full, tables.ToImmutable()),
+            ReadVerifier(ref reader)
+        );
     }
 
     private static void Write(SqlByteWriter writer, AccountToken token, bool isPublic)
@@ -189,7 +193,13 @@ internal static class AccountCodec
         string user = ReadName(ref reader);
         string note = reader.ReadText("the note on a token");
         long expires = reader.ReadNumber("when a token expires", 0, DateTimeOffset.MaxValue.ToUnixTimeSeconds());
-        return new AccountToken(id, user, note, expires == 0 ? null : DateTimeOffset.FromUnixTimeSeconds(expires), ReadVerifier(ref reader));
+        return new AccountToken(
+            id,
+            user,
+            note,
+            expires == 0 ? null : DateTimeOffset.FromUnixTimeSeconds(expires),
+            ReadVerifier(ref reader)
+        );
     }
 
     // In the public form, a verifier has no salt and matches no password.
@@ -214,7 +224,12 @@ internal static class AccountCodec
 
         try
         {
-            return new Verifier(reader.ReadBlob("a salt"), iterations, reader.ReadBlob("a hash"), reader.ReadBlob("a key"));
+            return new Verifier(
+                reader.ReadBlob("a salt"),
+                iterations,
+                reader.ReadBlob("a hash"),
+                reader.ReadBlob("a key")
+            );
         }
         catch (ArgumentException wrong)
         {

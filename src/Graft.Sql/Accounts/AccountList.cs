@@ -8,9 +8,17 @@ namespace Graft.Sqlite;
 /// </param>
 /// <param name="Accounts">The accounts, by name.</param>
 /// <param name="Tokens">The tokens, by id.</param>
-public sealed record AccountList(ulong Revision, ImmutableSortedDictionary<string, Account> Accounts, ImmutableSortedDictionary<string, AccountToken> Tokens)
+public sealed record AccountList(
+    ulong Revision,
+    ImmutableSortedDictionary<string, Account> Accounts,
+    ImmutableSortedDictionary<string, AccountToken> Tokens
+)
 {
     /// <summary>A list with no accounts or tokens.</summary>
-    public static AccountList Empty { get; } = new(
-        0, ImmutableSortedDictionary.Create<string, Account>(StringComparer.Ordinal), ImmutableSortedDictionary.Create<string, AccountToken>(StringComparer.Ordinal));
+    public static AccountList Empty { get; } =
+        new(
+            0,
+            ImmutableSortedDictionary.Create<string, Account>(StringComparer.Ordinal),
+            ImmutableSortedDictionary.Create<string, AccountToken>(StringComparer.Ordinal)
+        );
 }

@@ -13,14 +13,19 @@ namespace Graft.Sqlite;
 /// Its additional access to specific tables, by name. ASCII letters in the names are lowercase, matching how SQLite
 /// compares them.
 /// </param>
-public sealed record AccountRights(bool IsAdministrator, TableAccess Everywhere, ImmutableSortedDictionary<string, TableAccess> Tables)
+public sealed record AccountRights(
+    bool IsAdministrator,
+    TableAccess Everywhere,
+    ImmutableSortedDictionary<string, TableAccess> Tables
+)
 {
     private const string Administrator = "admin";
     private const string Reading = "read";
     private const string Writing = "write";
 
     /// <summary>No permissions. Such an account can still log in and view the cluster's status.</summary>
-    public static AccountRights None { get; } = new(false, TableAccess.None, ImmutableSortedDictionary.Create<string, TableAccess>(StringComparer.Ordinal));
+    public static AccountRights None { get; } =
+        new(false, TableAccess.None, ImmutableSortedDictionary.Create<string, TableAccess>(StringComparer.Ordinal));
 
     /// <summary>
     /// Whether the account may read and write all data and change the schema, so that its statements need no permission
@@ -43,7 +48,11 @@ public sealed record AccountRights(bool IsAdministrator, TableAccess Everywhere,
                 yield return Administrator;
             }
 
-            foreach ((string end, TableAccess access) in Tables.Select(static pair => ($":{pair.Key}", pair.Value)).Prepend(("", Everywhere)))
+            foreach (
+                (string end, TableAccess access) in Tables
+                    .Select(static pair => ($":{pair.Key}", pair.Value))
+                    .Prepend(("", Everywhere))
+            )
             {
                 if (access.HasFlag(TableAccess.Read))
                 {
@@ -63,7 +72,8 @@ public sealed record AccountRights(bool IsAdministrator, TableAccess Everywhere,
         IsAdministrator || ((Everywhere | Tables.GetValueOrDefault(NameText.Fold(table))) & access) == access;
 
     /// <summary>Returns whether the account has the given access to at least one table.</summary>
-    public bool MaySomewhere(TableAccess access) => IsAdministrator || Everywhere.HasFlag(access) || Tables.Values.Any(each => each.HasFlag(access));
+    public bool MaySomewhere(TableAccess access) =>
+        IsAdministrator || Everywhere.HasFlag(access) || Tables.Values.Any(each => each.HasFlag(access));
 
     /// <summary>Returns a copy with one permission granted or revoked.</summary>
     /// <param name="permission">The permission's name, as in <see cref="Names"/>.</param>
@@ -81,7 +91,10 @@ public sealed record AccountRights(bool IsAdministrator, TableAccess Everywhere,
 
         int colon = permission.IndexOf(':', StringComparison.Ordinal);
         string verb = colon < 0 ? permission : permission[..colon];
-        TableAccess access = verb == Reading ? TableAccess.Read : verb == Writing ? TableAccess.Write : TableAccess.None;
+        TableAccess access =
+            verb == Reading ? TableAccess.Read
+            : verb == Writing ? TableAccess.Write
+            : TableAccess.None;
         if (access == TableAccess.None || colon == permission.Length - 1)
         {
             return null;

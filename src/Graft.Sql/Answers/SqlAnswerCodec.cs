@@ -47,7 +47,10 @@ internal static class SqlAnswerCodec
         byte status = reader.ReadVersionAndKind("an answer");
         if (status > Refused)
         {
-            throw new SqlFormatException($"Expected an answer of a kind up to {Refused}, found kind {status}.", isUnknown: true);
+            throw new SqlFormatException(
+                $"Expected an answer of a kind up to {Refused}, found kind {status}.",
+                isUnknown: true
+            );
         }
 
         SqlFailure? refusal = status == Refused ? ReadFailure(ref reader, SqlFailure.OfRequest) : null;
@@ -68,7 +71,11 @@ internal static class SqlAnswerCodec
         byte kind = reader.ReadByte("the kind of a result");
         return (SqlResultKind)kind switch
         {
-            SqlResultKind.Change => new SqlChange(item, reader.ReadNumber("a count of rows", 0, long.MaxValue), reader.ReadInt64("a rowid")),
+            SqlResultKind.Change => new SqlChange(
+                item,
+                reader.ReadNumber("a count of rows", 0, long.MaxValue),
+                reader.ReadInt64("a rowid")
+            ),
             SqlResultKind.Rows => ReadRows(ref reader, item),
             SqlResultKind.Failure => ReadFailure(ref reader, item),
             SqlResultKind.Mismatch => ReadFailure(ref reader, item) with
@@ -92,7 +99,8 @@ internal static class SqlAnswerCodec
             columns[i] = new SqlColumn(
                 reader.ReadText("the length of a column's name"),
                 reader.ReadText("the length of a declared type"),
-                reader.ReadText("the length of a table's name"));
+                reader.ReadText("the length of a table's name")
+            );
         }
 
         long rowsAffected = reader.ReadNumber("a count of rows changed", 0, long.MaxValue);
@@ -100,7 +108,13 @@ internal static class SqlAnswerCodec
         int rows = reader.ReadCount("a count of rows", columns.Length);
         if ((long)rows * columns.Length > EncodedRows.BlockValues)
         {
-            return new SqlRows(item, columns, new EncodedRows(ref reader, columns.Length, rows), rowsAffected, lastRowId);
+            return new SqlRows(
+                item,
+                columns,
+                new EncodedRows(ref reader, columns.Length, rows),
+                rowsAffected,
+                lastRowId
+            );
         }
 
         var values = new SqlValue[columns.Length * rows];
@@ -112,9 +126,11 @@ internal static class SqlAnswerCodec
         return new SqlRows(item, columns, values, rowsAffected, lastRowId);
     }
 
-    private static SqlRowCountMismatch ReadMismatch(ref SqlByteReader reader) => new(
-        reader.ReadNumber("how many rows were expected", 0, long.MaxValue),
-        reader.ReadNumber("how many rows there were", 0, long.MaxValue));
+    private static SqlRowCountMismatch ReadMismatch(ref SqlByteReader reader) =>
+        new(
+            reader.ReadNumber("how many rows were expected", 0, long.MaxValue),
+            reader.ReadNumber("how many rows there were", 0, long.MaxValue)
+        );
 
     private static SqlFailure ReadFailure(ref SqlByteReader reader, int item) =>
         new(item, (int)reader.ReadNumber("an error code", 0, int.MaxValue), reader.ReadText("the length of a message"));

@@ -17,13 +17,22 @@ public sealed record SqlRows : SqlResult
     /// The rowid of the last row inserted so far in this request, or zero before the first insert.
     /// </param>
     /// <exception cref="ArgumentException">There are no columns, or the last row is incomplete.</exception>
-    public SqlRows(int item, IReadOnlyList<SqlColumn> columns, ReadOnlyMemory<SqlValue> values, long rowsAffected, long lastRowId)
+    public SqlRows(
+        int item,
+        IReadOnlyList<SqlColumn> columns,
+        ReadOnlyMemory<SqlValue> values,
+        long rowsAffected,
+        long lastRowId
+    )
         : base(item)
     {
         ArgumentNullException.ThrowIfNull(columns);
         if (columns.Count == 0 || values.Length % columns.Count != 0)
         {
-            throw new ArgumentException($"{values.Length} values don't make whole rows of {columns.Count} columns.", nameof(values));
+            throw new ArgumentException(
+                $"{values.Length} values don't make whole rows of {columns.Count} columns.",
+                nameof(values)
+            );
         }
 
         (Columns, _values, RowsAffected, LastRowId) = (columns, values, rowsAffected, lastRowId);
@@ -49,5 +58,6 @@ public sealed record SqlRows : SqlResult
     /// <summary>Gets the values of a row.</summary>
     /// <param name="row">The zero-based row index. Must be less than <see cref="Count"/>.</param>
     /// <exception cref="ArgumentOutOfRangeException">The index is out of range.</exception>
-    public ReadOnlySpan<SqlValue> this[int row] => _encoded is { } encoded ? encoded[row] : _values.Span.Slice(row * Columns.Count, Columns.Count);
+    public ReadOnlySpan<SqlValue> this[int row] =>
+        _encoded is { } encoded ? encoded[row] : _values.Span.Slice(row * Columns.Count, Columns.Count);
 }

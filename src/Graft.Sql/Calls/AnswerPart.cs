@@ -11,8 +11,7 @@ namespace Graft.Sqlite;
 /// <param name="Node">The node that holds the remaining parts.</param>
 /// <param name="Id">The result's id on that node.</param>
 /// <param name="Bytes">The part's data.</param>
-internal readonly record struct AnswerPart(
-    bool HasMore, bool IsCut, NodeId Node, ulong Id, ReadOnlyMemory<byte> Bytes)
+internal readonly record struct AnswerPart(bool HasMore, bool IsCut, NodeId Node, ulong Id, ReadOnlyMemory<byte> Bytes)
 {
     private const int MoreFlag = 1;
     private const int CutFlag = 2;
@@ -27,7 +26,8 @@ internal readonly record struct AnswerPart(
             (flags & CutFlag) != 0,
             new NodeId(unchecked((ulong)reader.ReadInt64("a node"))),
             unchecked((ulong)reader.ReadInt64("an answer")),
-            reader.Rest);
+            reader.Rest
+        );
     }
 
     /// <summary>Encodes the part with its header.</summary>

@@ -6,7 +6,9 @@ namespace Graft.Sqlite;
 /// <param name="query">Sends a query to a node, as in <see cref="SqlTransaction.BeginAsync"/>.</param>
 /// <param name="first">The first part.</param>
 internal sealed class RemoteAnswer(
-    Func<ReadOnlyMemory<byte>, ReadConsistency, CancellationToken, ValueTask<QueryResult>> query, AnswerPart first)
+    Func<ReadOnlyMemory<byte>, ReadConsistency, CancellationToken, ValueTask<QueryResult>> query,
+    AnswerPart first
+)
 {
     private long _number;
 
@@ -70,13 +72,17 @@ internal sealed class RemoteAnswer(
         {
             throw new ReadFailedException(
                 RejectReason.TimedOut,
-                $"The rest of the answer is lost: {first.Node} has it, and can't be reached. Ask again. "
-                    + lost.Message);
+                $"The rest of the answer is lost: {first.Node} has it, and can't be reached. Ask again. " + lost.Message
+            );
         }
 
         ReadOnlyMemory<byte> part = RemoteCall.ReadAnswer(result.Answer, out SqlFailure? failure, out _);
-        return failure is null ? AnswerPart.Read(part) : throw new ReadFailedException(
-            RejectReason.TimedOut, $"The rest of the answer is lost: {failure.Message}. Ask again.");
+        return failure is null
+            ? AnswerPart.Read(part)
+            : throw new ReadFailedException(
+                RejectReason.TimedOut,
+                $"The rest of the answer is lost: {failure.Message}. Ask again."
+            );
     }
 
     private async Task DiscardAsync(Task<AnswerPart>? next)

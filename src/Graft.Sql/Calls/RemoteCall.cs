@@ -9,7 +9,12 @@ namespace Graft.Sqlite;
 /// <param name="Number">The call's sequence number, so that a duplicate runs only once.</param>
 /// <param name="Body">The operation's payload.</param>
 internal readonly record struct RemoteCall(
-    RemoteCallKind Kind, ulong Node, ulong Id, long Number, ReadOnlyMemory<byte> Body)
+    RemoteCallKind Kind,
+    ulong Node,
+    ulong Id,
+    long Number,
+    ReadOnlyMemory<byte> Body
+)
 {
     private const byte ReadOnly = 1;
     private const byte ForeignKeysOff = 2;
@@ -40,13 +45,19 @@ internal readonly record struct RemoteCall(
         ulong node = unchecked((ulong)reader.ReadInt64("a node"));
         ulong id = unchecked((ulong)reader.ReadInt64("a transaction"));
         var call = new RemoteCall(
-            kind, node, id, reader.ReadNumber("the number of a call", 0, long.MaxValue), reader.ReadBlob(
-                "the length of a call"));
+            kind,
+            node,
+            id,
+            reader.ReadNumber("the number of a call", 0, long.MaxValue),
+            reader.ReadBlob("the length of a call")
+        );
         reader.ExpectEnd();
         return kind is >= RemoteCallKind.Begin and <= RemoteCallKind.Forget
             ? call
             : throw new SqlFormatException(
-                $"Expected a call of a transaction, found kind {(byte)kind}.", isUnknown: true);
+                $"Expected a call of a transaction, found kind {(byte)kind}.",
+                isUnknown: true
+            );
     }
 
     /// <summary>Encodes the body of <see cref="RemoteCallKind.Begin"/>.</summary>
@@ -116,7 +127,10 @@ internal readonly record struct RemoteCall(
     /// <returns>The payload of a successful response.</returns>
     /// <exception cref="SqlFormatException">The data is malformed.</exception>
     internal static ReadOnlyMemory<byte> ReadAnswer(
-        ReadOnlyMemory<byte> answer, out SqlFailure? failure, out bool isOpen)
+        ReadOnlyMemory<byte> answer,
+        out SqlFailure? failure,
+        out bool isOpen
+    )
     {
         (failure, isOpen) = (null, true);
         var reader = new SqlByteReader(answer);

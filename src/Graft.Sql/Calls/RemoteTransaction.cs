@@ -16,7 +16,8 @@ internal sealed class RemoteTransaction : ITransactionHost
     private RemoteTransaction(
         Func<ReadOnlyMemory<byte>, ReadConsistency, CancellationToken, ValueTask<QueryResult>> query,
         Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask<WriteResult>> write,
-        SqlTransactionOptions options) => (_query, _write, _options) = (query, write, options);
+        SqlTransactionOptions options
+    ) => (_query, _write, _options) = (query, write, options);
 
     public ulong Id { get; private set; }
 
@@ -32,7 +33,8 @@ internal sealed class RemoteTransaction : ITransactionHost
         Func<ReadOnlyMemory<byte>, ReadConsistency, CancellationToken, ValueTask<QueryResult>> query,
         Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask<WriteResult>> write,
         SqlTransactionOptions options,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         var transaction = new RemoteTransaction(query, write, options);
         if (!options.IsDeferred)
@@ -44,7 +46,10 @@ internal sealed class RemoteTransaction : ITransactionHost
     }
 
     public async ValueTask<SqlAnswer> ExecuteAsync(
-        SqlRequest request, int answerBytesMax, CancellationToken cancellation)
+        SqlRequest request,
+        int answerBytesMax,
+        CancellationToken cancellation
+    )
     {
         if (!HasBegun && IsOpen)
         {
@@ -61,13 +66,14 @@ internal sealed class RemoteTransaction : ITransactionHost
         return answer;
     }
 
-    public async ValueTask<IAsyncEnumerable<SqlAnswer>> StreamAsync(
-        SqlRequest request, CancellationToken cancellation)
+    public async ValueTask<IAsyncEnumerable<SqlAnswer>> StreamAsync(SqlRequest request, CancellationToken cancellation)
     {
         byte[] statements = SqlCommandCodec.Encode(request with { User = null });
-        var first = AnswerPart.Read(HasBegun || !IsOpen
-            ? await CallAsync(RemoteCallKind.Stream, statements, cancellation)
-            : await BeginAsync(statements, cancellation));
+        var first = AnswerPart.Read(
+            HasBegun || !IsOpen
+                ? await CallAsync(RemoteCallKind.Stream, statements, cancellation)
+                : await BeginAsync(statements, cancellation)
+        );
         if (SqlAnswerCodec.IsRefused(first.Bytes.Span))
         {
             (IsOpen, WhyBroken) = (false, SqlAnswerCodec.Decode(first.Bytes).Refusal);
@@ -87,9 +93,8 @@ internal sealed class RemoteTransaction : ITransactionHost
             return null;
         }
 
-        ReadOnlyMemory<byte> command = HasBegun || !IsOpen
-            ? await CallAsync(RemoteCallKind.Prepare, default, cancellation)
-            : default;
+        ReadOnlyMemory<byte> command =
+            HasBegun || !IsOpen ? await CallAsync(RemoteCallKind.Prepare, default, cancellation) : default;
         IsOpen = false;
         if (command.IsEmpty)
         {
@@ -102,7 +107,8 @@ internal sealed class RemoteTransaction : ITransactionHost
         // Let the node release the transaction and update its statistics. If this fails, the node releases it after a
         // timeout.
         _ = ReportOutcomeAsync(
-            failure is null ? RemoteCall.EncodeAnswer([]) : RemoteCall.EncodeRefusal(failure, isOpen: false));
+            failure is null ? RemoteCall.EncodeAnswer([]) : RemoteCall.EncodeRefusal(failure, isOpen: false)
+        );
         return failure is null ? written.Index : throw TransactionRefusedException.Of(failure);
     }
 
@@ -118,10 +124,11 @@ internal sealed class RemoteTransaction : ITransactionHost
     // Begins on whichever node responds and runs the first statements there. If the response is lost, the next call
     // begins a new transaction, and this one is never committed.
     private async ValueTask<ReadOnlyMemory<byte>> BeginAsync(
-        ReadOnlyMemory<byte> statements, CancellationToken cancellation)
+        ReadOnlyMemory<byte> statements,
+        CancellationToken cancellation
+    )
     {
-        var call = new RemoteCall(
-            RemoteCallKind.Begin, 0, 0, 0, RemoteCall.EncodeOptions(_options, statements.Span));
+        var call = new RemoteCall(RemoteCallKind.Begin, 0, 0, 0, RemoteCall.EncodeOptions(_options, statements.Span));
         QueryResult begun = await _query(call.Encode(), ReadConsistency.Linearizable, cancellation);
         ReadOnlyMemory<byte> answer = RemoteCall.ReadAnswer(begun.Answer, out SqlFailure? failure, out _);
         if (failure is not null)
@@ -155,8 +162,7 @@ internal sealed class RemoteTransaction : ITransactionHost
     private void Break(string why)
     {
         IsOpen = false;
-        WhyBroken = new SqlFailure(
-            SqlFailure.OfRequest, ResultCode.BusySnapshot, $"{why}; run the transaction again");
+        WhyBroken = new SqlFailure(SqlFailure.OfRequest, ResultCode.BusySnapshot, $"{why}; run the transaction again");
         _ = ReportOutcomeAsync(RolledBack());
     }
 
@@ -167,15 +173,18 @@ internal sealed class RemoteTransaction : ITransactionHost
             var call = new RemoteCall(RemoteCallKind.End, _node.Value, Id, ++_number, outcome);
             await _query(call.Encode(), ReadConsistency.LocalAt(_node), CancellationToken.None);
         }
-        catch (Exception unheard) when (
-            unheard is GraftException or ObjectDisposedException or OperationCanceledException)
+        catch (Exception unheard)
+            when (unheard is GraftException or ObjectDisposedException or OperationCanceledException)
         {
             // The node rolls the transaction back when it times out.
         }
     }
 
     private async ValueTask<ReadOnlyMemory<byte>> CallAsync(
-        RemoteCallKind kind, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+        RemoteCallKind kind,
+        ReadOnlyMemory<byte> body,
+        CancellationToken cancellation
+    )
     {
         if (!IsOpen)
         {
@@ -196,10 +205,11 @@ internal sealed class RemoteTransaction : ITransactionHost
             Break("the node that had the transaction can't be reached");
             throw TransactionRefusedException.Of(WhyBroken!);
         }
-        catch (Exception lost) when (
-            kind is RemoteCallKind.Execute or RemoteCallKind.Stream
-            && lost is not OperationCanceledException
-            && lost is OverloadedException or not RejectedException)
+        catch (Exception lost)
+            when (kind is RemoteCallKind.Execute or RemoteCallKind.Stream
+                && lost is not OperationCanceledException
+                && lost is OverloadedException or not RejectedException
+            )
         {
             // The statements may have run, since an earlier attempt of the call may have arrived. Abort, or a commit
             // would include statements that the caller saw fail.

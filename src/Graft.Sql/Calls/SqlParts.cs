@@ -23,27 +23,47 @@ public static class SqlParts
     /// <returns>The request's result, or the rejection of a part, in which case nothing took effect.</returns>
     /// <exception cref="RejectedException">A part wasn't accepted. Nothing took effect.</exception>
     /// <exception cref="UnknownOutcomeException">The request may or may not take effect.</exception>
-    public static async ValueTask<WriteResult> SendAsync(ReadOnlyMemory<byte> command, Func<ReadOnlyMemory<byte>, bool, ValueTask<WriteResult>> write)
+    public static async ValueTask<WriteResult> SendAsync(
+        ReadOnlyMemory<byte> command,
+        Func<ReadOnlyMemory<byte>, bool, ValueTask<WriteResult>> write
+    )
     {
         ArgumentNullException.ThrowIfNull(write);
         if (command.Length > CommandBytesMax)
         {
-            throw new RejectedException(RejectReason.TooLarge, $"The request has {command.Length} bytes; {CommandBytesMax} are the most that a cluster takes. Split it.");
+            throw new RejectedException(
+                RejectReason.TooLarge,
+                $"The request has {command.Length} bytes; {CommandBytesMax} are the most that a cluster takes. Split it."
+            );
         }
 
         try
         {
             WriteResult sent = await write(CommandParts.EncodeBegin(command.Length), false);
-            if (SqlWire.DecodeAnswer(sent.Answer).Refusal?.Message.StartsWith("Expected a command of a kind", StringComparison.Ordinal) == true)
+            if (
+                SqlWire
+                    .DecodeAnswer(sent.Answer)
+                    .Refusal?.Message.StartsWith("Expected a command of a kind", StringComparison.Ordinal) == true
+            )
             {
-                throw new RejectedException(RejectReason.TooLarge, $"The request has {command.Length} bytes; the cluster takes so long ones once all its nodes run a release that does.");
+                throw new RejectedException(
+                    RejectReason.TooLarge,
+                    $"The request has {command.Length} bytes; the cluster takes so long ones once all its nodes run a release that does."
+                );
             }
 
             LogIndex place = sent.Index;
-            for (int at = 0; at < command.Length && SqlWire.DecodeAnswer(sent.Answer).Refusal is null; at += CommandParts.PartBytes)
+            for (
+                int at = 0;
+                at < command.Length && SqlWire.DecodeAnswer(sent.Answer).Refusal is null;
+                at += CommandParts.PartBytes
+            )
             {
                 int length = Math.Min(CommandParts.PartBytes, command.Length - at);
-                sent = await write(CommandParts.EncodePart(place, at / CommandParts.PartBytes, command.Span.Slice(at, length)), false);
+                sent = await write(
+                    CommandParts.EncodePart(place, at / CommandParts.PartBytes, command.Span.Slice(at, length)),
+                    false
+                );
             }
 
             if (SqlWire.DecodeAnswer(sent.Answer).Refusal is not null)
@@ -55,7 +75,10 @@ public static class SqlParts
         }
         catch (UnknownOutcomeException unknown)
         {
-            throw new RejectedException(RejectReason.TimedOut, $"A part of the request may not have arrived, so nothing has happened; send it again. {unknown.Message}");
+            throw new RejectedException(
+                RejectReason.TimedOut,
+                $"A part of the request may not have arrived, so nothing has happened; send it again. {unknown.Message}"
+            );
         }
 
         return await write(command, true);

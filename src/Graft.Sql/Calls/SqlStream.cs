@@ -34,7 +34,8 @@ public sealed record SqlStream(IAsyncEnumerable<SqlAnswer> Pieces, LogIndex Appl
         Func<ReadOnlyMemory<byte>, ReadConsistency, CancellationToken, ValueTask<QueryResult>> ask,
         SqlQuery query,
         ReadConsistency consistency = default,
-        CancellationToken cancellation = default)
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(ask);
         ArgumentNullException.ThrowIfNull(query);

@@ -56,7 +56,8 @@ public sealed class SqlTransaction : IAsyncDisposable
         Func<ReadOnlyMemory<byte>, ReadConsistency, CancellationToken, ValueTask<QueryResult>> query,
         Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask<WriteResult>> write,
         SqlTransactionOptions? options = null,
-        CancellationToken cancellation = default)
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(query);
         ArgumentNullException.ThrowIfNull(write);
@@ -94,7 +95,10 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// <returns>The results.</returns>
     /// <inheritdoc cref="ExecuteAsync(SqlRequest, CancellationToken)" path="/exception"/>
     public ValueTask<SqlAnswer> ExecuteAsync(
-        SqlRequest request, int answerBytesMax, CancellationToken cancellation = default)
+        SqlRequest request,
+        int answerBytesMax,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(request);
         return _host.ExecuteAsync(request, answerBytesMax, cancellation);
@@ -145,8 +149,9 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was canceled, and the outcome is unknown.</exception>
     public async ValueTask<LogIndex> CommitAsync(
-        WriteOptions options = default, CancellationToken cancellation = default) =>
-        await _host.CommitAsync(options, cancellation) ?? BeganAt;
+        WriteOptions options = default,
+        CancellationToken cancellation = default
+    ) => await _host.CommitAsync(options, cancellation) ?? BeganAt;
 
     /// <summary>Rolls back the transaction if it is open.</summary>
     public ValueTask RollbackAsync() => _host.RollbackAsync();

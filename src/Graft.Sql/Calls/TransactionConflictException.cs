@@ -12,7 +12,5 @@ public sealed class TransactionConflictException : TransactionRefusedException
     /// <summary>Creates the exception.</summary>
     /// <param name="message">A description of the conflict.</param>
     public TransactionConflictException(string message)
-        : base(RejectReason.Superseded, new SqlFailure(SqlFailure.OfRequest, Code, message))
-    {
-    }
+        : base(RejectReason.Superseded, new SqlFailure(SqlFailure.OfRequest, Code, message)) { }
 }

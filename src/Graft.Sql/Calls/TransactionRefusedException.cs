@@ -6,9 +6,7 @@ public class TransactionRefusedException : RejectedException
     /// <summary>Creates the exception.</summary>
     /// <param name="failure">The reason, as a SQLite error.</param>
     public TransactionRefusedException(SqlFailure failure)
-        : this(RejectReason.Malformed, failure)
-    {
-    }
+        : this(RejectReason.Malformed, failure) { }
 
     private protected TransactionRefusedException(RejectReason reason, SqlFailure failure)
         : base(reason, failure?.Message ?? "") => Failure = failure!;
@@ -17,11 +15,12 @@ public class TransactionRefusedException : RejectedException
     public SqlFailure Failure { get; }
 
     /// <summary>The error for using a transaction after the caller has ended it.</summary>
-    internal static SqlFailure Ended { get; } = new(
-        SqlFailure.OfRequest, ResultCode.Error, "the transaction has ended");
+    internal static SqlFailure Ended { get; } =
+        new(SqlFailure.OfRequest, ResultCode.Error, "the transaction has ended");
 
     /// <summary>Creates the exception for a failure that ended a transaction or prevented its commit.</summary>
-    internal static TransactionRefusedException Of(SqlFailure failure) => failure.Code == ResultCode.BusySnapshot
-        ? new TransactionConflictException(failure.Message)
-        : new TransactionRefusedException(failure);
+    internal static TransactionRefusedException Of(SqlFailure failure) =>
+        failure.Code == ResultCode.BusySnapshot
+            ? new TransactionConflictException(failure.Message)
+            : new TransactionRefusedException(failure);
 }

@@ -19,9 +19,11 @@ internal static class CommandParts
     /// <summary>The size of every part except the last.</summary>
     internal const int PartBytes = Upload.PieceBytes;
 
-    internal static bool Are(SqlCommandKind kind) => kind is SqlCommandKind.PartsBegin or SqlCommandKind.Part or SqlCommandKind.PartsEnd;
+    internal static bool Are(SqlCommandKind kind) =>
+        kind is SqlCommandKind.PartsBegin or SqlCommandKind.Part or SqlCommandKind.PartsEnd;
 
-    internal static byte[] EncodeBegin(int size) => Encode(SqlCommandKind.PartsBegin, writer => writer.WriteNumber(size));
+    internal static byte[] EncodeBegin(int size) =>
+        Encode(SqlCommandKind.PartsBegin, writer => writer.WriteNumber(size));
 
     /// <summary>Encodes a part.</summary>
     /// <param name="place">The log index of the announcement, which identifies the command.</param>
@@ -36,7 +38,8 @@ internal static class CommandParts
         return writer.Written.ToArray();
     }
 
-    internal static byte[] EncodeEnd(LogIndex place) => Encode(SqlCommandKind.PartsEnd, writer => writer.WriteNumber((long)place.Value));
+    internal static byte[] EncodeEnd(LogIndex place) =>
+        Encode(SqlCommandKind.PartsEnd, writer => writer.WriteNumber((long)place.Value));
 
     /// <exception cref="SqlFormatException">The data is malformed.</exception>
     internal static int ReadBegin(ReadOnlyMemory<byte> body)

@@ -53,11 +53,15 @@ internal sealed record CommandSender(SenderKind Kind, string User, string Creden
     {
         var reader = new SqlByteReader(command[2..]);
         var kind = (SenderKind)reader.ReadNumber("the kind of a sender", 0, (long)SenderKind.Token);
-        CommandSender sender = kind == SenderKind.Anonymous ? Anonymous : new CommandSender(
-            kind,
-            reader.ReadText("the length of a name"),
-            reader.ReadText("the length of a credential id"),
-            reader.ReadNumber("the access level of a sender", 0, 1) == 1);
+        CommandSender sender =
+            kind == SenderKind.Anonymous
+                ? Anonymous
+                : new CommandSender(
+                    kind,
+                    reader.ReadText("the length of a name"),
+                    reader.ReadText("the length of a credential id"),
+                    reader.ReadNumber("the access level of a sender", 0, 1) == 1
+                );
         inner = reader.Rest;
         return sender;
     }
@@ -109,10 +113,10 @@ internal sealed record CommandSender(SenderKind Kind, string User, string Creden
         }
 
         return SqlWire.IsForAdministrators(command) && !account.Rights.IsAdministrator
-            ? $"{User} lacks the permission admin"
+                ? $"{User} lacks the permission admin"
             : HasFullAccess && !account.Rights.IsFull
                 ? $"{User} no longer has the permissions read and write for all tables; send the write again"
-                : null;
+            : null;
     }
 
     private static string IdOf(Verifier password) => Convert.ToBase64String(password.Salt.Span);

@@ -7,9 +7,7 @@ internal sealed class IdList
     private int _next;
     private long _taken;
 
-    internal IdList()
-    {
-    }
+    internal IdList() { }
 
     internal IdList(IEnumerable<IdRun> runs) => _runs.AddRange(runs);
 
@@ -17,8 +15,11 @@ internal sealed class IdList
 
     internal void Add(string table, long id)
     {
-        if (_runs is [.., var last] && last.Table == table
-            && (last.First == IdRun.ChosenBySqlite ? id == IdRun.ChosenBySqlite : id == last.First + last.Count))
+        if (
+            _runs is [.., var last]
+            && last.Table == table
+            && (last.First == IdRun.ChosenBySqlite ? id == IdRun.ChosenBySqlite : id == last.First + last.Count)
+        )
         {
             _runs[^1] = last with { Count = last.Count + 1 };
         }

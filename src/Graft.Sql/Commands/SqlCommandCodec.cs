@@ -18,7 +18,8 @@ internal static class SqlCommandCodec
         SqlFormat.CheckAtLeast(request.AnswerBytesMax, SqlFormat.AnswerBytesMin);
         bool isVacuum = request.Statements is [{ Parameters.Count: 0, IsVacuum: true }];
         long units = 1 + ((Math.Min(request.StepBudget, SqlRequest.StepBudgetMax) - 1) / SqlFormat.StepsPerUnit);
-        int size = (request.User is null ? 0 : 2 + SqlByteWriter.SizeOfText(request.User))
+        int size =
+            (request.User is null ? 0 : 2 + SqlByteWriter.SizeOfText(request.User))
             + (isVacuum ? 2 : 3 + SqlByteWriter.SizeOf(units) + SqlByteWriter.SizeOf(request.AnswerBytesMax));
         size = isVacuum ? size : checked(size + SqlItems.SizeOf(request.Statements, request.ExpectsRowCounts));
 
@@ -120,17 +121,20 @@ internal static class SqlCommandCodec
     }
 
     /// <summary>Encodes a command that proposes the cluster's SQL engine.</summary>
-    internal static byte[] Encode(Fingerprint fingerprint) => Encode(SqlCommandKind.Agree, static _ => { }, fingerprint);
+    internal static byte[] Encode(Fingerprint fingerprint) =>
+        Encode(SqlCommandKind.Agree, static _ => { }, fingerprint);
 
     /// <summary>Encodes a command that announces the engine a node was started with.</summary>
-    internal static byte[] EncodeOffer(NodeId node, Fingerprint offered) => Encode(SqlCommandKind.Offer, writer => writer.WriteInt64(unchecked((long)node.Value)), offered);
+    internal static byte[] EncodeOffer(NodeId node, Fingerprint offered) =>
+        Encode(SqlCommandKind.Offer, writer => writer.WriteInt64(unchecked((long)node.Value)), offered);
 
     /// <summary>Encodes a command that switches the cluster to another engine.</summary>
     /// <param name="inForce">
     /// The fingerprint of the current engine. If that has changed when the command is applied, it has no effect.
     /// </param>
     /// <param name="next">The new engine.</param>
-    internal static byte[] EncodeRenewal(string inForce, Fingerprint next) => Encode(SqlCommandKind.Renew, writer => writer.WriteText(inForce), next);
+    internal static byte[] EncodeRenewal(string inForce, Fingerprint next) =>
+        Encode(SqlCommandKind.Renew, writer => writer.WriteText(inForce), next);
 
     /// <summary>Decodes a <see cref="SqlCommandKind.Agree"/> command.</summary>
     /// <exception cref="SqlFormatException">The command is malformed.</exception>
@@ -165,13 +169,17 @@ internal static class SqlCommandCodec
     internal static SqlCommandKind ReadKind(
         ReadOnlyMemory<byte> command,
         out ReadOnlyMemory<byte> body,
-        SqlCommandKind last = SqlCommandKind.DropTableCascade)
+        SqlCommandKind last = SqlCommandKind.DropTableCascade
+    )
     {
         var reader = new SqlByteReader(command);
         byte kind = reader.ReadVersionAndKind("a command");
         if (kind < (byte)SqlCommandKind.Statements || kind > (byte)last)
         {
-            throw new SqlFormatException($"Expected a command of a kind from {(byte)SqlCommandKind.Statements} to {(byte)last}, found kind {kind}.", isUnknown: true);
+            throw new SqlFormatException(
+                $"Expected a command of a kind from {(byte)SqlCommandKind.Statements} to {(byte)last}, found kind {kind}.",
+                isUnknown: true
+            );
         }
 
         body = command[^reader.Remaining..];
@@ -209,7 +217,8 @@ internal static class SqlCommandCodec
         ReadOnlyMemory<byte> body,
         out SqlItemReader items,
         int answerBytesMax = SqlFormat.CommandAnswerBytesMax,
-        bool takesRowCounts = true)
+        bool takesRowCounts = true
+    )
     {
         var reader = new SqlByteReader(body);
         int flags = reader.ReadByte("the flags of a command");
@@ -227,7 +236,8 @@ internal static class SqlCommandCodec
             hasRowCounts || (flags & SqlFormat.AllOrNothing) != 0,
             (flags & SqlFormat.BindStrictly) != 0,
             Math.Min(units * SqlFormat.StepsPerUnit, SqlRequest.StepBudgetMax),
-            (int)Math.Min(bytes, answerBytesMax))
+            (int)Math.Min(bytes, answerBytesMax)
+        )
         {
             ExpectsRowCounts = hasRowCounts,
         };
@@ -289,8 +299,9 @@ internal static class SqlCommandCodec
             return kind switch
             {
                 SqlCommandKind.Statements => ContainsRollback(body),
-                SqlCommandKind.Transaction =>
-                    TransactionCodec.Read(body, out _).Any(static call => ContainsRollback(call.Body)),
+                SqlCommandKind.Transaction => TransactionCodec
+                    .Read(body, out _)
+                    .Any(static call => ContainsRollback(call.Body)),
                 _ => true,
             };
         }
@@ -301,10 +312,12 @@ internal static class SqlCommandCodec
         }
     }
 
-    private static byte FlagsOf(SqlRequest request) => (byte)(
-        (request.AllOrNothing ? SqlFormat.AllOrNothing : 0)
-        | (request.BindStrictly ? SqlFormat.BindStrictly : 0)
-        | (request.ExpectsRowCounts ? SqlFormat.ExpectsRowCounts : 0));
+    private static byte FlagsOf(SqlRequest request) =>
+        (byte)(
+            (request.AllOrNothing ? SqlFormat.AllOrNothing : 0)
+            | (request.BindStrictly ? SqlFormat.BindStrictly : 0)
+            | (request.ExpectsRowCounts ? SqlFormat.ExpectsRowCounts : 0)
+        );
 
     private static bool ContainsRollback(ReadOnlyMemory<byte> body)
     {
@@ -338,12 +351,18 @@ internal static class SqlCommandCodec
 
     private static Fingerprint ReadFingerprint(SqlByteReader reader)
     {
-        var fingerprint = new Fingerprint(reader.ReadText("the length of a fingerprint"), reader.ReadText("the length of a description"));
+        var fingerprint = new Fingerprint(
+            reader.ReadText("the length of a fingerprint"),
+            reader.ReadText("the length of a description")
+        );
         reader.ExpectEnd();
         return fingerprint;
     }
 
-    private static Fingerprint Checked(Fingerprint fingerprint) => Fingerprint.IsValue(fingerprint.Value)
-        ? fingerprint
-        : throw new SqlFormatException($"Expected a fingerprint of 32 hexadecimal digits, found '{fingerprint.Value}'.");
+    private static Fingerprint Checked(Fingerprint fingerprint) =>
+        Fingerprint.IsValue(fingerprint.Value)
+            ? fingerprint
+            : throw new SqlFormatException(
+                $"Expected a fingerprint of 32 hexadecimal digits, found '{fingerprint.Value}'."
+            );
 }

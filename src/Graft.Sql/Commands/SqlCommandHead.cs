@@ -9,7 +9,11 @@ namespace Graft.Sqlite;
 /// even if more was requested.
 /// </param>
 internal readonly record struct SqlCommandHead(
-    bool AllOrNothing, bool BindStrictly, long StepBudget, int AnswerBytesMax)
+    bool AllOrNothing,
+    bool BindStrictly,
+    long StepBudget,
+    int AnswerBytesMax
+)
 {
     /// <summary>Whether the items specify expected row counts, which implies all-or-nothing.</summary>
     internal bool ExpectsRowCounts { get; init; }

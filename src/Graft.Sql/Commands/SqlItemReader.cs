@@ -46,9 +46,7 @@ internal ref struct SqlItemReader
     /// <exception cref="SqlFormatException">The data is malformed or has trailing bytes.</exception>
     internal bool ReadItem()
     {
-        while (ReadParameter(out _, out _))
-        {
-        }
+        while (ReadParameter(out _, out _)) { }
 
         if (_itemsLeft == 0)
         {
@@ -93,8 +91,6 @@ internal ref struct SqlItemReader
     internal readonly void Validate()
     {
         SqlItemReader copy = this;
-        while (copy.ReadItem())
-        {
-        }
+        while (copy.ReadItem()) { }
     }
 }

@@ -15,12 +15,14 @@ internal static class SqlItems
         foreach (SqlStatement statement in statements)
         {
             size = checked(size + SqlByteWriter.SizeOfBlob(NewText(statement, ref before)?.TextBytes ?? 0));
-            size += (hasRowCounts ? SqlByteWriter.SizeOf(NumberOf(statement.ExpectedRowCount)) : 0)
+            size +=
+                (hasRowCounts ? SqlByteWriter.SizeOf(NumberOf(statement.ExpectedRowCount)) : 0)
                 + SqlByteWriter.SizeOf(statement.Parameters.Count);
             foreach (SqlParameter parameter in statement.Parameters)
             {
                 size = checked(
-                    size + SqlByteWriter.SizeOfText(parameter.Name ?? "") + SqlByteWriter.SizeOfValue(parameter.Value));
+                    size + SqlByteWriter.SizeOfText(parameter.Name ?? "") + SqlByteWriter.SizeOfValue(parameter.Value)
+                );
             }
         }
 
@@ -28,8 +30,7 @@ internal static class SqlItems
     }
 
     /// <summary>Writes the statements. An empty SQL text means the same text as the previous item.</summary>
-    internal static void Write(
-        SqlByteWriter writer, IReadOnlyList<SqlStatement> statements, bool hasRowCounts = false)
+    internal static void Write(SqlByteWriter writer, IReadOnlyList<SqlStatement> statements, bool hasRowCounts = false)
     {
         writer.WriteNumber(statements.Count);
         SqlStatement? before = null;
@@ -72,10 +73,12 @@ internal static class SqlItems
                 parameters.Add(new SqlParameter(name.IsEmpty ? null : Encoding.UTF8.GetString(name.Span), value));
             }
 
-            statements.Add(new SqlStatement(Encoding.UTF8.GetString(items.Sql.Span), parameters)
-            {
-                ExpectedRowCount = items.ExpectedRowCount,
-            });
+            statements.Add(
+                new SqlStatement(Encoding.UTF8.GetString(items.Sql.Span), parameters)
+                {
+                    ExpectedRowCount = items.ExpectedRowCount,
+                }
+            );
         }
 
         return statements;

@@ -20,11 +20,17 @@ internal static class SqlQueryCodec
     {
         Check(query);
         long milliseconds = Math.Min(MillisecondsMax, 1 + ((query.TimeMax.Ticks - 1) / TimeSpan.TicksPerMillisecond));
-        int size = 3 + SqlByteWriter.SizeOf(milliseconds)
-            + SqlByteWriter.SizeOf(query.RowsMax) + SqlByteWriter.SizeOf(query.AnswerBytesMax)
+        int size =
+            3
+            + SqlByteWriter.SizeOf(milliseconds)
+            + SqlByteWriter.SizeOf(query.RowsMax)
+            + SqlByteWriter.SizeOf(query.AnswerBytesMax)
             + (query.User is null ? 0 : 2 + SqlByteWriter.SizeOfText(query.User))
-            + (query.Asker is not var (from, place) ? 0
-                : 2 + SqlByteWriter.SizeOfText(from) + SqlByteWriter.SizeOfText(place));
+            + (
+                query.Asker is not var (from, place)
+                    ? 0
+                    : 2 + SqlByteWriter.SizeOfText(from) + SqlByteWriter.SizeOfText(place)
+            );
         using var writer = new SqlByteWriter(checked(size + SqlItems.SizeOf(query.Statements)));
         if (query.Asker is var (name, address))
         {
@@ -58,7 +64,8 @@ internal static class SqlQueryCodec
             query.Asker is var (name, address) ? new QueryPrincipal(name, address) : QueryPrincipal.Own,
             query.User,
             new SqlQueryHead(query.BindStrictly, query.TimeMax, query.RowsMax, query.AnswerBytesMax),
-            items.TakeArray());
+            items.TakeArray()
+        );
     }
 
     /// <summary>Prepares an encoded query for a read connection.</summary>
@@ -117,8 +124,10 @@ internal static class SqlQueryCodec
         }
 
         var reader = new SqlByteReader(query[2..]);
-        asker =
-            new QueryPrincipal(reader.ReadText("the length of a name"), reader.ReadText("the length of an address"));
+        asker = new QueryPrincipal(
+            reader.ReadText("the length of a name"),
+            reader.ReadText("the length of an address")
+        );
         return query[^reader.Remaining..];
     }
 
@@ -175,7 +184,8 @@ internal static class SqlQueryCodec
             flags != 0,
             TimeSpan.FromMilliseconds(reader.ReadNumber("a limit of time", 1, MillisecondsMax), 0),
             (int)reader.ReadNumber("a limit for rows", 1, int.MaxValue),
-            (int)reader.ReadNumber("a limit for the answer", SqlFormat.AnswerBytesMin, int.MaxValue));
+            (int)reader.ReadNumber("a limit for the answer", SqlFormat.AnswerBytesMin, int.MaxValue)
+        );
     }
 
     private static void Check(SqlQuery query)

@@ -15,9 +15,7 @@ public sealed record SqlStatement(string Sql, IReadOnlyList<SqlParameter> Parame
     /// <summary>Creates a statement without parameters.</summary>
     /// <param name="sql">The SQL text.</param>
     public SqlStatement(string sql)
-        : this(sql, [])
-    {
-    }
+        : this(sql, []) { }
 
     private SqlStatement(ReadOnlyMemory<byte> utf8, IReadOnlyList<SqlParameter> parameters)
         : this((string)null!, parameters) => _utf8 = utf8;
@@ -72,7 +70,9 @@ public sealed record SqlStatement(string Sql, IReadOnlyList<SqlParameter> Parame
     /// </summary>
     /// <param name="other">The statement to compare with.</param>
     public bool Equals(SqlStatement? other) =>
-        other is not null && HasTextOf(other) && ExpectedRowCount == other.ExpectedRowCount
+        other is not null
+        && HasTextOf(other)
+        && ExpectedRowCount == other.ExpectedRowCount
         && EqualityComparer<IReadOnlyList<SqlParameter>>.Default.Equals(Parameters, other.Parameters);
 
     /// <inheritdoc/>

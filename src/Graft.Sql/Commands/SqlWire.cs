@@ -99,12 +99,18 @@ public static class SqlWire
     /// </summary>
     public static bool IsForAdministrators(ReadOnlySpan<byte> command) =>
         ChangesAccounts(command)
-        || (command is [SqlFormat.Version, var kind, ..]
-            && (SqlCommandKind)kind is SqlCommandKind.Offer or SqlCommandKind.Renew or SqlCommandKind.TimeZone
-                or SqlCommandKind.DropTableCascade);
+        || (
+            command is [SqlFormat.Version, var kind, ..]
+            && (SqlCommandKind)kind
+                is SqlCommandKind.Offer
+                    or SqlCommandKind.Renew
+                    or SqlCommandKind.TimeZone
+                    or SqlCommandKind.DropTableCascade
+        );
 
     /// <summary>Returns whether a command changes accounts.</summary>
-    public static bool ChangesAccounts(ReadOnlySpan<byte> command) => command is [SqlFormat.Version, (byte)SqlCommandKind.Accounts, ..];
+    public static bool ChangesAccounts(ReadOnlySpan<byte> command) =>
+        command is [SqlFormat.Version, (byte)SqlCommandKind.Accounts, ..];
 
     /// <summary>Returns whether a query requires an administrator, because it reads the accounts.</summary>
     public static bool IsQueryForAdministrators(ReadOnlySpan<byte> query) => SqlQueryCodec.IsForAccounts(query);
@@ -193,9 +199,11 @@ public static class SqlWire
                 case SqlCommandKind.PartsEnd:
                     parts = new LogIndex((ulong)CommandParts.ReadEnd(body));
                     return 0;
-                case SqlCommandKind.Part when CommandParts.ReadPart(body) is (var place, 0, var first)
-                    && SqlCommandCodec.ReadOwnKind(first, out _)
-                        is SqlCommandKind.Statements or SqlCommandKind.Transaction:
+                case SqlCommandKind.Part
+                    when CommandParts.ReadPart(body) is (var place, 0, var first)
+                        && SqlCommandCodec.ReadOwnKind(first, out _)
+                            is SqlCommandKind.Statements
+                                or SqlCommandKind.Transaction:
                     parts = new LogIndex((ulong)place);
                     return StepBudgetOf(first, out _);
                 default:
@@ -217,8 +225,13 @@ public static class SqlWire
         try
         {
             return SqlCommandCodec.Decode(command) is { } request
-                ? [.. request.Statements.Select(statement => (IReadOnlyList<string>)
-                    [.. statement.Parameters.Select(parameter => Describe(parameter, lengthMax))])]
+                ?
+                [
+                    .. request.Statements.Select(statement =>
+                        (IReadOnlyList<string>)
+                            [.. statement.Parameters.Select(parameter => Describe(parameter, lengthMax))]
+                    ),
+                ]
                 : [];
         }
         catch (SqlFormatException)
@@ -231,7 +244,8 @@ public static class SqlWire
     {
         SqlValue value = parameter.Value;
         bool isLong = value.Kind is SqlValueKind.Text or SqlValueKind.Blob && value.Bytes.Length > lengthMax;
-        string text = !isLong ? value.ToString()
+        string text =
+            !isLong ? value.ToString()
             : value.Kind == SqlValueKind.Text ? $"{SqlValue.FromText(value.Bytes[..lengthMax])}…"
             : $"{SqlValue.FromBlob(value.Bytes[..lengthMax])}…";
         return parameter.Name is { } name ? $"{name}={text}" : text;
@@ -245,7 +259,10 @@ public static class SqlWire
         {
             if (SqlCommandCodec.Decode(command) is { } request)
             {
-                string sql = string.Join("; ", request.Statements.Select(static statement => statement.Sql.Trim().TrimEnd(';')));
+                string sql = string.Join(
+                    "; ",
+                    request.Statements.Select(static statement => statement.Sql.Trim().TrimEnd(';'))
+                );
                 return request.User is { } user ? $"{sql} (as {user})" : sql;
             }
 
@@ -266,7 +283,7 @@ public static class SqlWire
                 SqlCommandKind.Renew => "another version of SQLite takes over",
                 SqlCommandKind.TimeZone =>
                     $"local time is that of {SqlCommandCodec.ReadTimeZone(body, out bool isFirst)}"
-                    + (isFirst ? ", unless a time zone was set before" : ""),
+                        + (isFirst ? ", unless a time zone was set before" : ""),
                 SqlCommandKind.DropTableCascade =>
                     $"drop-table-cascade is set to {(SqlCommandCodec.ReadDropTableCascade(body) ? "on" : "off")}",
                 _ => "users or tokens are changed",
@@ -306,13 +323,13 @@ public static class SqlWire
             if (!call.Body.IsEmpty)
             {
                 SqlCommandCodec.ReadHead(call.Body, out SqlItemReader items);
-                texts.AddRange(
-                    SqlItems.Read(ref items).Select(static statement => statement.Sql.Trim().TrimEnd(';')));
+                texts.AddRange(SqlItems.Read(ref items).Select(static statement => statement.Sql.Trim().TrimEnd(';')));
             }
         }
 
         return string.Join("; ", [.. texts, "COMMIT"]);
     }
 
-    private static string? TextOf(IReadOnlyList<SqlStatement> statements) => statements is [{ Parameters.Count: 0, Sql: var text }] ? text : null;
+    private static string? TextOf(IReadOnlyList<SqlStatement> statements) =>
+        statements is [{ Parameters.Count: 0, Sql: var text }] ? text : null;
 }

@@ -44,15 +44,20 @@ internal static class StatementSplit
     {
         var names = new HashSet<string>(StringComparer.Ordinal);
         long numbers = 0;
-        for (int at = 0; at < sql.Length;)
+        for (int at = 0; at < sql.Length; )
         {
             int end = SqlTokenReader.EndOf(sql, at, out SqlTokenKind kind);
             if (kind == SqlTokenKind.Parameter)
             {
                 string parameter = Encoding.UTF8.GetString(sql[at..end]);
                 bool isNumber = int.TryParse(
-                    parameter.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out int number);
-                numbers = parameter[0] != '?' ? numbers + (names.Add(parameter) ? 1 : 0)
+                    parameter.AsSpan(1),
+                    NumberStyles.None,
+                    CultureInfo.InvariantCulture,
+                    out int number
+                );
+                numbers =
+                    parameter[0] != '?' ? numbers + (names.Add(parameter) ? 1 : 0)
                     : isNumber ? Math.Max(numbers, number)
                     : numbers + 1;
             }

@@ -119,7 +119,8 @@ internal static class TransactionCodec
             if (first < 0)
             {
                 throw new SqlFormatException(
-                    string.Create(CultureInfo.InvariantCulture, $"Expected an id above zero, found {first}."));
+                    string.Create(CultureInfo.InvariantCulture, $"Expected an id above zero, found {first}.")
+                );
             }
 
             runs[i] = new IdRun(table, first, reader.ReadNumber("how many ids follow", 1, long.MaxValue - first));
@@ -129,7 +130,11 @@ internal static class TransactionCodec
     }
 
     private static SqlByteReader ReadHead(
-        ReadOnlyMemory<byte> body, bool takesTold, out TransactionHead head, out bool hasTold)
+        ReadOnlyMemory<byte> body,
+        bool takesTold,
+        out TransactionHead head,
+        out bool hasTold
+    )
     {
         var reader = new SqlByteReader(body);
         int flags = reader.ReadByte("the flags of a transaction");
@@ -143,7 +148,8 @@ internal static class TransactionCodec
         if (time < TimeMin || time > TimeMax)
         {
             throw new SqlFormatException(
-                string.Create(CultureInfo.InvariantCulture, $"Expected the time of a transaction, found {time}."));
+                string.Create(CultureInfo.InvariantCulture, $"Expected the time of a transaction, found {time}.")
+            );
         }
 
         ulong seed = unchecked((ulong)reader.ReadInt64("the seed of a transaction"));
@@ -152,7 +158,8 @@ internal static class TransactionCodec
             DateTimeOffset.FromUnixTimeMilliseconds(time),
             seed,
             units * SqlFormat.StepsPerUnit,
-            (flags & ForeignKeysOff) != 0);
+            (flags & ForeignKeysOff) != 0
+        );
         return reader;
     }
 

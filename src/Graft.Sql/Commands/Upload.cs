@@ -63,13 +63,18 @@ internal readonly record struct Upload(ReadOnlyMemory<byte> Hash, long Size, lon
     {
         var reader = new SqlByteReader(body);
         var upload = new Upload(
-            ReadHash(ref reader), reader.ReadNumber("the size of a database", 1, SizeMax), reader.ReadNumber("a lifetime in seconds", 1, LifetimeSecondsMax));
+            ReadHash(ref reader),
+            reader.ReadNumber("the size of a database", 1, SizeMax),
+            reader.ReadNumber("a lifetime in seconds", 1, LifetimeSecondsMax)
+        );
         reader.ExpectEnd();
         return upload;
     }
 
     /// <exception cref="SqlFormatException">The command is malformed.</exception>
-    internal static (ReadOnlyMemory<byte> Hash, long Offset, ReadOnlyMemory<byte> Bytes) ReadPiece(ReadOnlyMemory<byte> body)
+    internal static (ReadOnlyMemory<byte> Hash, long Offset, ReadOnlyMemory<byte> Bytes) ReadPiece(
+        ReadOnlyMemory<byte> body
+    )
     {
         var reader = new SqlByteReader(body);
         ReadOnlyMemory<byte> hash = ReadHash(ref reader);
@@ -100,6 +105,8 @@ internal readonly record struct Upload(ReadOnlyMemory<byte> Hash, long Size, lon
     private static ReadOnlyMemory<byte> ReadHash(ref SqlByteReader reader)
     {
         ReadOnlyMemory<byte> hash = reader.ReadBlob("the length of a hash");
-        return hash.Length == HashSize ? hash : throw new SqlFormatException($"Expected a hash of {HashSize} bytes, found one of {hash.Length}.");
+        return hash.Length == HashSize
+            ? hash
+            : throw new SqlFormatException($"Expected a hash of {HashSize} bytes, found one of {hash.Length}.");
     }
 }

@@ -23,7 +23,8 @@ internal sealed class NameComparer : IEqualityComparer<byte[]>, IAlternateEquali
     public byte[] Create(ReadOnlySpan<byte> alternate) => alternate.ToArray();
 
     public bool Equals(ReadOnlySpan<byte> alternate, byte[] other) =>
-        Ascii.EqualsIgnoreCase(alternate, other) || alternate.SequenceEqual(other)
+        Ascii.EqualsIgnoreCase(alternate, other)
+        || alternate.SequenceEqual(other)
         || (_foldsAll && alternate.Length == other.Length && SqlText.EqualsIgnoreCase(alternate, other));
 
     // FNV-1a. Equals needs its exact comparison too, because Ascii.EqualsIgnoreCase is false for any non-ASCII input.

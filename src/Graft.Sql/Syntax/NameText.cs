@@ -42,12 +42,12 @@ internal static class NameText
 
     /// <summary>Case-folds a name as SQLite does, which affects only ASCII letters.</summary>
     internal static string Fold(string name) => string.Create(name.Length, name, static (folded, name) =>
-    {
-        for (int i = 0; i < name.Length; i++)
         {
-            folded[i] = char.IsAsciiLetterUpper(name[i]) ? (char)(name[i] | 0x20) : name[i];
-        }
-    });
+            for (int i = 0; i < name.Length; i++)
+            {
+                folded[i] = char.IsAsciiLetterUpper(name[i]) ? (char)(name[i] | 0x20) : name[i];
+            }
+        });
 
     internal static byte[] Bytes(string text)
     {
@@ -60,8 +60,10 @@ internal static class NameText
         var bytes = new ArrayBufferWriter<byte>(text.Length);
         while (!rest.IsEmpty)
         {
-            if (Rune.DecodeFromUtf16(rest, out Rune letter, out int used) == OperationStatus.Done
-                || rest[0] is < First or > Last)
+            if (
+                Rune.DecodeFromUtf16(rest, out Rune letter, out int used) == OperationStatus.Done
+                || rest[0] is < First or > Last
+            )
             {
                 bytes.Advance(letter.EncodeToUtf8(bytes.GetSpan(sizeof(int))));
             }

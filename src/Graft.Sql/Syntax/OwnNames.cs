@@ -27,7 +27,8 @@ internal static class OwnNames
     internal static bool AreIn(ReadOnlySpan<byte> sql) => SqlText.Contains(sql, "_graft_"u8);
 
     /// <summary>Whether a SQL text may name the schema table.</summary>
-    internal static bool IsSchemaIn(ReadOnlySpan<byte> sql) => SqlText.Contains(sql, "sqlite_master"u8) || SqlText.Contains(sql, "sqlite_schema"u8);
+    internal static bool IsSchemaIn(ReadOnlySpan<byte> sql) =>
+        SqlText.Contains(sql, "sqlite_master"u8) || SqlText.Contains(sql, "sqlite_schema"u8);
 
     /// <summary>
     /// Whether an index is the primary key index of an internal table. Those tables have no other indexes.
@@ -36,7 +37,8 @@ internal static class OwnNames
 
     internal static bool IsStatistics(ReadOnlySpan<byte> name) => BeginsWith(name, "sqlite_stat"u8);
 
-    internal static bool IsSchema(ReadOnlySpan<byte> name) => Is(name, "sqlite_master"u8) || Is(name, "sqlite_schema"u8);
+    internal static bool IsSchema(ReadOnlySpan<byte> name) =>
+        Is(name, "sqlite_master"u8) || Is(name, "sqlite_schema"u8);
 
     /// <summary>
     /// Whether a table may be a shadow table that has one row for each row of its virtual table, with the same rowid.

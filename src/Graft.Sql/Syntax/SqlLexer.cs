@@ -41,8 +41,7 @@ public static class SqlLexer
     /// <param name="first">The token's first character.</param>
     /// <param name="length">The token's length.</param>
     public static bool IsBlank<T>(T first, int length)
-        where T : unmanaged, IEquatable<T> =>
-        ToChar(first) <= ' ' || (length > 1 && ToChar(first) is '-' or '/');
+        where T : unmanaged, IEquatable<T> => ToChar(first) <= ' ' || (length > 1 && ToChar(first) is '-' or '/');
 
     /// <summary>Returns the end of the run of word characters that starts at a position.</summary>
     /// <typeparam name="T"><see cref="byte"/> or <see cref="char"/>.</typeparam>

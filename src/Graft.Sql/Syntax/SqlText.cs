@@ -31,8 +31,12 @@ internal static class SqlText
 
             int start = from + next - KAt;
             from += next + 1;
-            if (start >= 0 && System.Text.Ascii.EqualsIgnoreCase(sql.Slice(start, KAt), "ROLLBAC"u8)
-                && !IsWord(sql, start - 1) && !IsWord(sql, from))
+            if (
+                start >= 0
+                && System.Text.Ascii.EqualsIgnoreCase(sql.Slice(start, KAt), "ROLLBAC"u8)
+                && !IsWord(sql, start - 1)
+                && !IsWord(sql, from)
+            )
             {
                 return true;
             }
@@ -46,7 +50,11 @@ internal static class SqlText
         byte lower = (byte)char.ToLowerInvariant((char)letters[0]);
         byte upper = char.IsAsciiLetter((char)lower) ? (byte)(lower & ~0x20) : lower;
         int from = 0;
-        while (from + letters.Length <= sql.Length && sql[from..].IndexOfAny(lower, upper) is >= 0 and var next && from + next + letters.Length <= sql.Length)
+        while (
+            from + letters.Length <= sql.Length
+            && sql[from..].IndexOfAny(lower, upper) is >= 0 and var next
+            && from + next + letters.Length <= sql.Length
+        )
         {
             from += next;
             if (EqualsIgnoreCase(sql.Slice(from, letters.Length), letters))
@@ -75,7 +83,9 @@ internal static class SqlText
     }
 
     private static bool IsWord(ReadOnlySpan<byte> sql, int at) =>
-        at >= 0 && at < sql.Length && (char.IsAsciiLetterOrDigit((char)sql[at]) || sql[at] is (byte)'_' or (byte)'$' or >= 0x80);
+        at >= 0
+        && at < sql.Length
+        && (char.IsAsciiLetterOrDigit((char)sql[at]) || sql[at] is (byte)'_' or (byte)'$' or >= 0x80);
 
     private static ReadOnlySpan<char> SkipBlanks(ReadOnlySpan<char> sql)
     {

@@ -9,11 +9,13 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal static class SqlTokenReader
 {
-    private static readonly SearchValues<byte> NotBlank = SearchValues.Create(
-        [.. Enumerable.Range(0, 256).Select(static each => (byte)each).Where(static each => !IsBlank(each))]);
+    private static readonly SearchValues<byte> NotBlank = SearchValues.Create([
+        .. Enumerable.Range(0, 256).Select(static each => (byte)each).Where(static each => !IsBlank(each)),
+    ]);
 
-    private static readonly SearchValues<byte> NotOfWord = SearchValues.Create(
-        [.. Enumerable.Range(0, 256).Select(static each => (byte)each).Where(static each => !IsOfWord(each))]);
+    private static readonly SearchValues<byte> NotOfWord = SearchValues.Create([
+        .. Enumerable.Range(0, 256).Select(static each => (byte)each).Where(static each => !IsOfWord(each)),
+    ]);
 
     /// <summary>Returns the end of the token that starts at a position.</summary>
     /// <param name="sql">The bytes passed to SQLite, normally UTF-8. Must contain no zero bytes.</param>
@@ -105,8 +107,16 @@ internal static class SqlTokenReader
     /// Whether a byte can be part of a word. Any such byte except a digit or dollar sign can also start one.
     /// </summary>
     internal static bool IsOfWord(byte each) =>
-        each is >= (byte)'a' and <= (byte)'z' or >= (byte)'A' and <= (byte)'Z' or >= (byte)'0' and <= (byte)'9'
-            or (byte)'_' or (byte)'$' or >= 0x80;
+        each
+            is >= (byte)'a'
+                and <= (byte)'z'
+                or >= (byte)'A'
+                and <= (byte)'Z'
+                or >= (byte)'0'
+                and <= (byte)'9'
+                or (byte)'_'
+                or (byte)'$'
+                or >= 0x80;
 
     private static byte[] WithoutDoubled(ReadOnlySpan<byte> name, byte quote)
     {
@@ -208,8 +218,7 @@ internal static class SqlTokenReader
                 do
                 {
                     end++;
-                }
-                while (end < sql.Length && sql[end] != ')' && !IsBlank(sql[end]));
+                } while (end < sql.Length && sql[end] != ')' && !IsBlank(sql[end]));
                 kind = Byte(sql, end) == ')' ? SqlTokenKind.Parameter : SqlTokenKind.Illegal;
                 return kind == SqlTokenKind.Parameter ? end + 1 : end;
             }
@@ -230,8 +239,18 @@ internal static class SqlTokenReader
     private static int EndOfOperator(ReadOnlySpan<byte> sql, int at, out SqlTokenKind kind)
     {
         (byte first, byte second) = (sql[at], Next(sql, at));
-        bool isDouble = (first, second) is ((byte)'=', (byte)'=') or ((byte)'!', (byte)'=') or ((byte)'|', (byte)'|')
-            or ((byte)'<', (byte)'=' or (byte)'>' or (byte)'<') or ((byte)'>', (byte)'=' or (byte)'>');
+        bool isDouble =
+            (first, second)
+            is
+                ((byte)'=', (byte)'=')
+                or
+                ((byte)'!', (byte)'=')
+                or
+                ((byte)'|', (byte)'|')
+                or
+                ((byte)'<', (byte)'=' or (byte)'>' or (byte)'<')
+                or
+                ((byte)'>', (byte)'=' or (byte)'>');
         kind = first == '!' && !isDouble ? SqlTokenKind.Illegal : SqlTokenKind.Sign;
         return isDouble ? at + 2 : at + 1;
     }

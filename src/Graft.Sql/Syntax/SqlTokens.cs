@@ -75,7 +75,10 @@ internal sealed class SqlTokens(bool isExact = false)
 
     /// <summary>Whether a token is the given keyword, ignoring case. A quoted token never is.</summary>
     internal bool Is(ReadOnlySpan<byte> sql, int at, ReadOnlySpan<byte> word) =>
-        at >= 0 && at < _tokens.Count && _tokens[at].Length == word.Length && Ascii.EqualsIgnoreCase(sql.Slice(_tokens[at].Start, word.Length), word);
+        at >= 0
+        && at < _tokens.Count
+        && _tokens[at].Length == word.Length
+        && Ascii.EqualsIgnoreCase(sql.Slice(_tokens[at].Start, word.Length), word);
 
     private void Add(in SqlToken token, byte first)
     {

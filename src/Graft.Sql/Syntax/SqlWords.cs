@@ -48,11 +48,15 @@ internal sealed class SqlWords
         }
 
         byte[] letters = Encoding.UTF8.GetBytes(name);
-        return letters.Length > WordBytesMax || letters.AsSpan().ContainsAnyExcept(WordBytes) ? SqlText.Contains(_sql, letters) : _words.Contains(name);
+        return letters.Length > WordBytesMax || letters.AsSpan().ContainsAnyExcept(WordBytes)
+            ? SqlText.Contains(_sql, letters)
+            : _words.Contains(name);
     }
 
     private static System.Buffers.SearchValues<byte> WordBytes { get; } =
-        System.Buffers.SearchValues.Create([.. Enumerable.Range(0, 256).Select(static each => (byte)each).Where(SqlLexer.IsOfWord)]);
+        System.Buffers.SearchValues.Create([
+            .. Enumerable.Range(0, 256).Select(static each => (byte)each).Where(SqlLexer.IsOfWord),
+        ]);
 
     // SQLite treats a byte order mark before a name as whitespace (CC_BOM in tokenize.c).
     private void Add(ReadOnlySpan<byte> word)

@@ -34,7 +34,7 @@ internal static class StatementEnd
     {
         State state = State.Start;
         isEmpty = true;
-        for (int at = 0; at < sql.Length;)
+        for (int at = 0; at < sql.Length; )
         {
             int end = SqlTokenReader.EndOf(sql, at, out SqlTokenKind kind);
             if (kind == SqlTokenKind.Semicolon && !isEmpty)
@@ -58,17 +58,18 @@ internal static class StatementEnd
         return sql.Length;
     }
 
-    private static State Next(State state, ReadOnlySpan<byte> word) => state switch
-    {
-        State.Start when Is(word, "EXPLAIN"u8) => State.Explain,
-        State.Explain when Is(word, "QUERY"u8) || Is(word, "PLAN"u8) => State.Explain,
-        State.Start or State.Explain when Is(word, "CREATE"u8) => State.Create,
-        State.Create when Is(word, "TEMP"u8) || Is(word, "TEMPORARY"u8) => State.CreateTemp,
-        State.Create or State.CreateTemp when Is(word, "TRIGGER"u8) => State.Trigger,
-        State.TriggerStatement when Is(word, "END"u8) => State.TriggerEnd,
-        State.Trigger or State.TriggerStatement or State.TriggerEnd => State.Trigger,
-        _ => State.Other,
-    };
+    private static State Next(State state, ReadOnlySpan<byte> word) =>
+        state switch
+        {
+            State.Start when Is(word, "EXPLAIN"u8) => State.Explain,
+            State.Explain when Is(word, "QUERY"u8) || Is(word, "PLAN"u8) => State.Explain,
+            State.Start or State.Explain when Is(word, "CREATE"u8) => State.Create,
+            State.Create when Is(word, "TEMP"u8) || Is(word, "TEMPORARY"u8) => State.CreateTemp,
+            State.Create or State.CreateTemp when Is(word, "TRIGGER"u8) => State.Trigger,
+            State.TriggerStatement when Is(word, "END"u8) => State.TriggerEnd,
+            State.Trigger or State.TriggerStatement or State.TriggerEnd => State.Trigger,
+            _ => State.Other,
+        };
 
     private static bool Is(ReadOnlySpan<byte> word, ReadOnlySpan<byte> other) => Ascii.EqualsIgnoreCase(word, other);
 }

@@ -34,9 +34,8 @@ internal ref struct PosixTimeZone
         }
 
         ReadName();
-        int summer = _at < _text.Length && _text[_at] != ','
-            ? -ReadTime(24, "how far UTC is ahead in summer")
-            : standard + Hour;
+        int summer =
+            _at < _text.Length && _text[_at] != ',' ? -ReadTime(24, "how far UTC is ahead in summer") : standard + Hour;
         Expect(',', "when summer time begins, such as ,M3.5.0 for the last Sunday of March");
         (Func<int, long> Date, int Time) begin = ReadDate();
         Expect(',', "when summer time ends, such as ,M10.5.0/3 for the last Sunday of October at 3");
@@ -48,19 +47,23 @@ internal ref struct PosixTimeZone
 
         // Each transition is specified in the local time before it. If daylight saving time ends at the moment it
         // starts again, it applies all year, so the start is listed last.
-        var changes = Enumerable.Range(FirstYear, LastYear - FirstYear + 1)
-            .SelectMany(year => new[]
-            {
-                (Since: end.Date(year) + end.Time - summer, Offset: standard),
-                (Since: begin.Date(year) + begin.Time - standard, Offset: summer),
-            })
+        var changes = Enumerable
+            .Range(FirstYear, LastYear - FirstYear + 1)
+            .SelectMany(year =>
+                new[]
+                {
+                    (Since: end.Date(year) + end.Time - summer, Offset: standard),
+                    (Since: begin.Date(year) + begin.Time - standard, Offset: summer),
+                }
+            )
             .OrderBy(static change => change.Since)
             .ToList();
         int first = changes.FindLastIndex(static change => change.Since <= 0);
         return SqlTimeZone.Of(
             _text,
             changes[first].Offset,
-            changes.Skip(first + 1).GroupBy(static change => change.Since).Select(static same => same.Last()));
+            changes.Skip(first + 1).GroupBy(static change => change.Since).Select(static same => same.Last())
+        );
     }
 
     private void ReadName()
@@ -69,9 +72,13 @@ internal ref struct PosixTimeZone
         bool isQuoted = _at < _text.Length && _text[_at] == '<';
         _at += isQuoted ? 1 : 0;
         int first = _at;
-        while (_at < _text.Length
-            && (char.IsAsciiLetter(_text[_at])
-                || (isQuoted && (char.IsAsciiDigit(_text[_at]) || _text[_at] is '+' or '-'))))
+        while (
+            _at < _text.Length
+            && (
+                char.IsAsciiLetter(_text[_at])
+                || (isQuoted && (char.IsAsciiDigit(_text[_at]) || _text[_at] is '+' or '-'))
+            )
+        )
         {
             _at++;
         }
@@ -124,9 +131,14 @@ internal ref struct PosixTimeZone
         _at += kind is 'M' or 'J' ? 1 : 0;
         int first = ReadNumber();
         Func<int, long>? date = null;
-        if (kind == 'M' && first is >= 1 and <= 12
-            && Skips('.') && ReadNumber() is >= 1 and <= 5 and var week
-            && Skips('.') && ReadNumber() is >= 0 and <= 6 and var weekday)
+        if (
+            kind == 'M'
+            && first is >= 1 and <= 12
+            && Skips('.')
+            && ReadNumber() is >= 1 and <= 5 and var week
+            && Skips('.')
+            && ReadNumber() is >= 0 and <= 6 and var weekday
+        )
         {
             date = year => DayOf(year, first, week, weekday);
         }
@@ -199,6 +211,9 @@ internal ref struct PosixTimeZone
     private readonly ArgumentException Unexpected(string expected)
     {
         string found = _at == _text.Length ? "the end" : $"'{_text[_at..]}'";
-        return new ArgumentException($"the rule '{_text}' is malformed: expected {expected}, found {found}", paramName: null);
+        return new ArgumentException(
+            $"the rule '{_text}' is malformed: expected {expected}, found {found}",
+            paramName: null
+        );
     }
 }

@@ -118,14 +118,17 @@ public sealed class SqlTimeZone
         for (int i = 1; i < since.Length; i++)
         {
             string[] change = parts[i + 1].Split(':');
-            if (change.Length != 2
+            if (
+                change.Length != 2
                 || !long.TryParse(change[0], NumberStyles.None, CultureInfo.InvariantCulture, out since[i])
                 || since[i] <= since[i - 1]
                 || since[i] > LastSecond
-                || !TryReadOffset(change[1], out offsets[i]))
+                || !TryReadOffset(change[1], out offsets[i])
+            )
             {
                 throw new SqlFormatException(
-                    $"Expected a later time and an offset in the table of a time zone, found '{parts[i + 1]}'.");
+                    $"Expected a later time and an offset in the table of a time zone, found '{parts[i + 1]}'."
+                );
             }
         }
 

@@ -23,9 +23,8 @@ internal static class TimeZoneSearch
         }
 
         // Look up only system time zone names, never a path to an arbitrary file.
-        bool isName = SqlTimeZone.IsName(text)
-            && !text.Contains("..", StringComparison.Ordinal)
-            && text[0] is not ('/' or '.');
+        bool isName =
+            SqlTimeZone.IsName(text) && !text.Contains("..", StringComparison.Ordinal) && text[0] is not ('/' or '.');
         if (isName && TryFind(text) is { } zone)
         {
             return TableOf(zone);
@@ -37,7 +36,8 @@ internal static class TimeZoneSearch
             return PosixTimeZone.Read(text);
         }
 
-        TimeZoneInfo? same = TimeZoneInfo.GetSystemTimeZones()
+        TimeZoneInfo? same = TimeZoneInfo
+            .GetSystemTimeZones()
             .FirstOrDefault(known => known.Id.Equals(text, StringComparison.OrdinalIgnoreCase));
         return same is null ? throw new ArgumentException(Unknown(text), paramName: null) : TableOf(same);
     }
@@ -93,9 +93,11 @@ internal static class TimeZoneSearch
     private static bool TryReadDistance(string text, out int offset)
     {
         offset = 0;
-        if (text is not ['+' or '-', _, _, ':', _, _]
+        if (
+            text is not ['+' or '-', _, _, ':', _, _]
             || !TimeSpan.TryParseExact(text.AsSpan(1), @"hh\:mm", CultureInfo.InvariantCulture, out TimeSpan distance)
-            || distance.TotalHours > 18)
+            || distance.TotalHours > 18
+        )
         {
             return false;
         }

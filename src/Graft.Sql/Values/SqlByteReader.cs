@@ -77,7 +77,9 @@ internal ref struct SqlByteReader
             {
                 return value >= (ulong)min && value <= (ulong)max
                     ? (long)value
-                    : throw new SqlFormatException($"Expected {what} from {min} to {max} at byte {start}, found {value}.");
+                    : throw new SqlFormatException(
+                        $"Expected {what} from {min} to {max} at byte {start}, found {value}."
+                    );
             }
         }
 
@@ -93,7 +95,9 @@ internal ref struct SqlByteReader
         long count = ReadNumber(what, 0, int.MaxValue);
         return count <= Remaining / bytesEach
             ? (int)count
-            : throw new SqlFormatException($"Expected {what} at byte {start}, found {count}, for which {Remaining} bytes are too few.");
+            : throw new SqlFormatException(
+                $"Expected {what} at byte {start}, found {count}, for which {Remaining} bytes are too few."
+            );
     }
 
     /// <summary>Reads a length-prefixed byte sequence.</summary>
@@ -138,7 +142,10 @@ internal ref struct SqlByteReader
         byte version = ReadByte(what);
         return version == SqlFormat.Version
             ? ReadByte(what)
-            : throw new SqlFormatException($"Expected {what} of version {SqlFormat.Version}, found version {version}.", isUnknown: true);
+            : throw new SqlFormatException(
+                $"Expected {what} of version {SqlFormat.Version}, found version {version}.",
+                isUnknown: true
+            );
     }
 
     internal readonly void ExpectEnd()

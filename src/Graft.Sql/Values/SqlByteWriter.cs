@@ -76,13 +76,15 @@ internal sealed class SqlByteWriter : IDisposable
     internal static int SizeOfText(string text) => SizeOfBlob(Encoding.UTF8.GetByteCount(text));
 
     /// <summary>Returns the number of bytes that <see cref="WriteValue"/> writes.</summary>
-    internal static int SizeOfValue(SqlValue value) => 1 + value.Kind switch
-    {
-        SqlValueKind.Integer or SqlValueKind.Real => sizeof(long),
-        SqlValueKind.Text or SqlValueKind.Blob => SizeOfBlob(value.Length),
-        SqlValueKind.Zeros => SizeOf(value.ZeroCount),
-        _ => 0,
-    };
+    internal static int SizeOfValue(SqlValue value) =>
+        1
+        + value.Kind switch
+        {
+            SqlValueKind.Integer or SqlValueKind.Real => sizeof(long),
+            SqlValueKind.Text or SqlValueKind.Blob => SizeOfBlob(value.Length),
+            SqlValueKind.Zeros => SizeOf(value.ZeroCount),
+            _ => 0,
+        };
 
     /// <summary>Returns the number of bytes that <see cref="WriteNumber"/> writes.</summary>
     internal static int SizeOf(long number)
@@ -180,7 +182,8 @@ internal sealed class SqlByteWriter : IDisposable
         destination[last] = (byte)number;
     }
 
-    private static byte[] Rent(int bytes) => bytes > PooledBytesMax ? GC.AllocateUninitializedArray<byte>(bytes) : ArrayPool<byte>.Shared.Rent(bytes);
+    private static byte[] Rent(int bytes) =>
+        bytes > PooledBytesMax ? GC.AllocateUninitializedArray<byte>(bytes) : ArrayPool<byte>.Shared.Rent(bytes);
 
     private void Return(byte[] buffer)
     {

@@ -24,6 +24,9 @@ internal static class SqlFormat
 
     internal const int StepsPerUnit = 1000;
 
-    internal static void CheckAtLeast(long value, long min, [CallerArgumentExpression(nameof(value))] string name = "") =>
-        ArgumentOutOfRangeException.ThrowIfLessThan(value, min, name);
+    internal static void CheckAtLeast(
+        long value,
+        long min,
+        [CallerArgumentExpression(nameof(value))] string name = ""
+    ) => ArgumentOutOfRangeException.ThrowIfLessThan(value, min, name);
 }

@@ -9,9 +9,7 @@ public sealed class SqlFormatException : Exception
     /// <summary>Creates the exception.</summary>
     /// <param name="message">What was expected and what was found.</param>
     public SqlFormatException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 
     internal SqlFormatException(string message, bool isUnknown)
         : base(message) => IsUnknown = isUnknown;

@@ -34,7 +34,8 @@ public readonly struct SqlValue : IEquatable<SqlValue>
 
     /// <summary>Gets the value as a double, bit for bit.</summary>
     /// <exception cref="InvalidOperationException">The value isn't a real.</exception>
-    public double Real => Kind == SqlValueKind.Real ? BitConverter.Int64BitsToDouble(_number) : throw IsNot(SqlValueKind.Real);
+    public double Real =>
+        Kind == SqlValueKind.Real ? BitConverter.Int64BitsToDouble(_number) : throw IsNot(SqlValueKind.Real);
 
     /// <summary>Gets the raw bytes of a text or blob value.</summary>
     /// <exception cref="InvalidOperationException">The value is neither text nor a blob.</exception>
@@ -45,7 +46,8 @@ public readonly struct SqlValue : IEquatable<SqlValue>
     /// Gets a text value as a string. Invalid UTF-8 becomes U+FFFD. Use <see cref="Bytes"/> for the raw bytes.
     /// </summary>
     /// <exception cref="InvalidOperationException">The value isn't text.</exception>
-    public string Text => Kind == SqlValueKind.Text ? Encoding.UTF8.GetString(_bytes.Span) : throw IsNot(SqlValueKind.Text);
+    public string Text =>
+        Kind == SqlValueKind.Text ? Encoding.UTF8.GetString(_bytes.Span) : throw IsNot(SqlValueKind.Text);
 
     /// <summary>Gets the length of a zero blob.</summary>
     /// <exception cref="InvalidOperationException">The value isn't a zero blob.</exception>
@@ -107,15 +109,16 @@ public readonly struct SqlValue : IEquatable<SqlValue>
     public override int GetHashCode() => unchecked(((int)Kind * 397) ^ (int)_number ^ (_bytes.Length << 8));
 
     /// <summary>Formats the value as a SQL literal, without truncation.</summary>
-    public override string ToString() => Kind switch
-    {
-        SqlValueKind.Null => "NULL",
-        SqlValueKind.Integer => _number.ToString(CultureInfo.InvariantCulture),
-        SqlValueKind.Real => Real.ToString("R", CultureInfo.InvariantCulture),
-        SqlValueKind.Text => $"'{Text.Replace("'", "''", StringComparison.Ordinal)}'",
-        SqlValueKind.Blob => $"x'{Convert.ToHexStringLower(_bytes.Span)}'",
-        _ => string.Create(CultureInfo.InvariantCulture, $"zeroblob({_number})"),
-    };
+    public override string ToString() =>
+        Kind switch
+        {
+            SqlValueKind.Null => "NULL",
+            SqlValueKind.Integer => _number.ToString(CultureInfo.InvariantCulture),
+            SqlValueKind.Real => Real.ToString("R", CultureInfo.InvariantCulture),
+            SqlValueKind.Text => $"'{Text.Replace("'", "''", StringComparison.Ordinal)}'",
+            SqlValueKind.Blob => $"x'{Convert.ToHexStringLower(_bytes.Span)}'",
+            _ => string.Create(CultureInfo.InvariantCulture, $"zeroblob({_number})"),
+        };
 
     private InvalidOperationException IsNot(SqlValueKind wanted) => new($"This value is {Kind}, not {wanted}.");
 }

@@ -17,19 +17,30 @@ namespace Graft.Sqlite;
 /// <param name="account">The account that sent the statements; null if it no longer exists.</param>
 /// <param name="name">The account's name.</param>
 /// <param name="triggers">The names of the database's triggers.</param>
-internal sealed class AuthorizerPermissionCheck(Account? account, string name, IReadOnlySet<string> triggers) : StatementRights(account, name, isQuery: false)
+internal sealed class AuthorizerPermissionCheck(Account? account, string name, IReadOnlySet<string> triggers)
+    : StatementRights(account, name, isQuery: false)
 {
     private bool _isPlain;
     private bool _returns;
 
-    internal override void BeginText(ReadOnlySpan<byte> sql) => (_isPlain, _returns) = (!SqlText.Contains(sql, "WITH"u8), SqlText.Contains(sql, "RETURNING"u8));
+    internal override void BeginText(ReadOnlySpan<byte> sql) =>
+        (_isPlain, _returns) = (!SqlText.Contains(sql, "WITH"u8), SqlText.Contains(sql, "RETURNING"u8));
 
-    protected override string? AuthorizeRead(ReadOnlySpan<byte> table, ReadOnlySpan<byte> column, ReadOnlySpan<byte> within) =>
-        OwnNames.Is(table, "json_each"u8) || OwnNames.Is(table, "json_tree"u8) || OwnNames.BeginsWith(table, "pragma_"u8) || (OwnNames.IsSchema(table) && OwnNames.Is(column, "ROWID"u8))
-            ? null : Require(TableAccess.Read, table, within);
+    protected override string? AuthorizeRead(
+        ReadOnlySpan<byte> table,
+        ReadOnlySpan<byte> column,
+        ReadOnlySpan<byte> within
+    ) =>
+        OwnNames.Is(table, "json_each"u8)
+        || OwnNames.Is(table, "json_tree"u8)
+        || OwnNames.BeginsWith(table, "pragma_"u8)
+        || (OwnNames.IsSchema(table) && OwnNames.Is(column, "ROWID"u8))
+            ? null
+            : Require(TableAccess.Read, table, within);
 
     protected override string? AuthorizeWrite(ReadOnlySpan<byte> table, ReadOnlySpan<byte> within) =>
-        Require(TableAccess.Write, table, within) ?? (_returns && within.IsEmpty ? Require(TableAccess.Read, table, within) : null);
+        Require(TableAccess.Write, table, within)
+        ?? (_returns && within.IsEmpty ? Require(TableAccess.Read, table, within) : null);
 
     private string? Require(TableAccess access, ReadOnlySpan<byte> table, ReadOnlySpan<byte> within)
     {
@@ -40,7 +51,8 @@ internal sealed class AuthorizerPermissionCheck(Account? account, string name, I
         }
 
         string by = _isPlain ? Encoding.UTF8.GetString(within) : "";
-        return by.Length > 0 && (triggers.Contains(by) || (access == TableAccess.Read && May(TableAccess.Read, by))) ? null
+        return by.Length > 0 && (triggers.Contains(by) || (access == TableAccess.Read && May(TableAccess.Read, by)))
+            ? null
             : Lacks(access, by.Length > 0 && access == TableAccess.Read ? by : what);
     }
 }

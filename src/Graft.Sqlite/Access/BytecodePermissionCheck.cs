@@ -25,7 +25,8 @@ namespace Graft.Sqlite;
 /// <param name="account">The account that sent the statements; null if it no longer exists.</param>
 /// <param name="name">The account's name.</param>
 /// <param name="isQuery">Whether the statements are queries, in which no account may write.</param>
-internal sealed class BytecodePermissionCheck(Account? account, string name, bool isQuery) : StatementRights(account, name, isQuery)
+internal sealed class BytecodePermissionCheck(Account? account, string name, bool isQuery)
+    : StatementRights(account, name, isQuery)
 {
     private readonly SortedSet<string> _readWithin = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _readByTriggers = new(StringComparer.Ordinal);
@@ -70,7 +71,13 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
     /// <summary>Turns authorization off, to prepare a statement that was already authorized, or back on.</summary>
     internal void Trust(bool isJudged) => _isAuthorized = isJudged;
 
-    internal override string? Authorize(AuthorizerAction action, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<byte> within, bool isRunning)
+    internal override string? Authorize(
+        AuthorizerAction action,
+        ReadOnlySpan<byte> first,
+        ReadOnlySpan<byte> second,
+        ReadOnlySpan<byte> within,
+        bool isRunning
+    )
     {
         if (_isAuthorized)
         {
@@ -80,7 +87,8 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
         _selects += action == AuthorizerAction.Select ? 1 : 0;
 
         // rtreecheck reads a table whose name is passed as an argument.
-        return action == AuthorizerAction.Function && !isRunning && OwnNames.Is(second, "rtreecheck"u8) ? RequireReadAll("rtreecheck")
+        return action == AuthorizerAction.Function && !isRunning && OwnNames.Is(second, "rtreecheck"u8)
+            ? RequireReadAll("rtreecheck")
             : base.Authorize(action, first, second, within, isRunning);
     }
 
@@ -110,7 +118,8 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
                 continue;
             }
 
-            bool isReported = _readWithin.Contains(table) || _readByTriggers.Contains(table) || _written.Contains(table);
+            bool isReported =
+                _readWithin.Contains(table) || _readByTriggers.Contains(table) || _written.Contains(table);
             if (IsNamed(words, table) && (isSilent || _mentioned.Contains(table) || !isReported))
             {
                 return Refuse(table);
@@ -130,12 +139,20 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
             ReadsHidden = true;
         }
 
-        if (isSilent && _names.WithoutPages.Order(StringComparer.Ordinal).FirstOrDefault(table => !May(TableAccess.Read, table) && IsNamed(words, table)) is { } compared)
+        if (
+            isSilent
+            && _names
+                .WithoutPages.Order(StringComparer.Ordinal)
+                .FirstOrDefault(table => !May(TableAccess.Read, table) && IsNamed(words, table))
+                is { } compared
+        )
         {
             return Refuse(compared);
         }
 
-        return words.Has("returning") && _written.FirstOrDefault(table => !May(TableAccess.Read, table)) is { } returned ? Refuse(returned) : null;
+        return words.Has("returning") && _written.FirstOrDefault(table => !May(TableAccess.Read, table)) is { } returned
+            ? Refuse(returned)
+            : null;
     }
 
     /// <summary>
@@ -148,13 +165,19 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
     {
         // sqlite_sequence is exempt: AUTOINCREMENT stores its last value there.
         IEnumerable<string> within = _readWithin.Concat(_readByTriggers).Concat(_writtenWithin).Where(_names.Has);
-        return opened.Read.Concat(opened.Written).Concat(within)
+        return opened
+            .Read.Concat(opened.Written)
+            .Concat(within)
             .Any(table => table != "sqlite_sequence" && !May(TableAccess.Read, table))
             ? RequireReadAll("EXPLAIN of a statement that uses other tables by a view, a trigger or a foreign key")
             : null;
     }
 
-    protected override string? AuthorizeRead(ReadOnlySpan<byte> table, ReadOnlySpan<byte> column, ReadOnlySpan<byte> within)
+    protected override string? AuthorizeRead(
+        ReadOnlySpan<byte> table,
+        ReadOnlySpan<byte> column,
+        ReadOnlySpan<byte> within
+    )
     {
         string what = OwnNames.Is(table, SchemaTable.NameBytes)
             ? OwnNames.Schema
@@ -205,8 +228,10 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
     }
 
     private bool IsPublic(string table, ReadOnlySpan<byte> column) =>
-        (!_names.Has(table) && (table is "json_each" or "json_tree" || table.StartsWith("pragma_", StringComparison.Ordinal)))
-        || (table == OwnNames.Schema && OwnNames.Is(column, "ROWID"u8));
+        (
+            !_names.Has(table)
+            && (table is "json_each" or "json_tree" || table.StartsWith("pragma_", StringComparison.Ordinal))
+        ) || (table == OwnNames.Schema && OwnNames.Is(column, "ROWID"u8));
 
     private static bool IsNamed(SqlWords words, string table) =>
         words.Has(table) || (table == OwnNames.Schema && words.Has("sqlite_schema"));

@@ -15,9 +15,12 @@ internal static class ColumnCalls
         foreach (SchemaObject one in objects)
         {
             // The other forbidden functions can't run in a table's definition at all.
-            if (one.Type.AsSpan().SequenceEqual("table"u8) && !one.IsVirtual
+            if (
+                one.Type.AsSpan().SequenceEqual("table"u8)
+                && !one.IsVirtual
                 && (SqlText.Contains(one.Sql, "geopoly_"u8) || SqlText.Contains(one.Sql, "rtreecheck"u8))
-                && FirstCall(one.Sql, tokens) is { } function)
+                && FirstCall(one.Sql, tokens) is { } function
+            )
             {
                 string table = NameText.Of(one.Name);
                 found[NameText.Fold(table)] =

@@ -28,8 +28,11 @@ internal static class LocaleCalls
             {
                 open.RemoveAt(open.Count - 1);
             }
-            else if (Ascii.EqualsIgnoreCase(SqlTokens.Name(sql, tokens[i]), "fts5_locale"u8)
-                && tokens.Is(sql, i + 1, "("u8) && !IsColumn(sql, tokens, i, open))
+            else if (
+                Ascii.EqualsIgnoreCase(SqlTokens.Name(sql, tokens[i]), "fts5_locale"u8)
+                && tokens.Is(sql, i + 1, "("u8)
+                && !IsColumn(sql, tokens, i, open)
+            )
             {
                 return false;
             }
@@ -49,8 +52,11 @@ internal static class LocaleCalls
         {
             bool isUnion = tokens.Is(sql, i, "UNION"u8);
             hasUnion |= isUnion;
-            sorts |= (isUnion && !tokens.Is(sql, i + 1, "ALL"u8)) || tokens.Is(sql, i, "ORDER"u8)
-                || tokens.Is(sql, i, "EXCEPT"u8) || tokens.Is(sql, i, "INTERSECT"u8);
+            sorts |=
+                (isUnion && !tokens.Is(sql, i + 1, "ALL"u8))
+                || tokens.Is(sql, i, "ORDER"u8)
+                || tokens.Is(sql, i, "EXCEPT"u8)
+                || tokens.Is(sql, i, "INTERSECT"u8);
         }
 
         return hasUnion && sorts;
@@ -60,14 +66,18 @@ internal static class LocaleCalls
     private static bool IsColumn(ReadOnlySpan<byte> sql, SqlTokens tokens, int call, List<int> open)
     {
         int after = tokens[call + 1].Partner + 1;
-        bool ends = after == tokens.Count || tokens.Is(sql, after, ","u8) || tokens.Is(sql, after, ")"u8)
+        bool ends =
+            after == tokens.Count
+            || tokens.Is(sql, after, ","u8)
+            || tokens.Is(sql, after, ")"u8)
             || tokens.Is(sql, after, "FROM"u8);
         int row = open.Count == 0 ? Top : open[^1];
-        bool begins = row == Top
-            ? tokens.Is(sql, call - 1, "SELECT"u8) || tokens.Is(sql, call - 1, ","u8)
-            : open.Count == 1
-                && (tokens.Is(sql, row - 1, "VALUES"u8) || tokens.Is(sql, row - 1, ","u8))
-                && (row == call - 1 || tokens.Is(sql, call - 1, ","u8));
+        bool begins =
+            row == Top
+                ? tokens.Is(sql, call - 1, "SELECT"u8) || tokens.Is(sql, call - 1, ","u8)
+                : open.Count == 1
+                    && (tokens.Is(sql, row - 1, "VALUES"u8) || tokens.Is(sql, row - 1, ","u8))
+                    && (row == call - 1 || tokens.Is(sql, call - 1, ","u8));
         return begins && ends;
     }
 }

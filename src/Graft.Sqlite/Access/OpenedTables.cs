@@ -26,9 +26,7 @@ internal sealed class OpenedTables
     private readonly SortedSet<string> _read = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _written = new(StringComparer.Ordinal);
 
-    private OpenedTables()
-    {
-    }
+    private OpenedTables() { }
 
     /// <summary>The tables that are opened for reading, directly or through an index, sorted by folded name.</summary>
     internal IReadOnlyCollection<string> Read => _read;
@@ -51,13 +49,23 @@ internal sealed class OpenedTables
     /// <param name="names">The schema that it is compiled against.</param>
     /// <param name="opened">The tables; null if SQLite rejects the statement.</param>
     /// <returns>The SQLite result code.</returns>
-    internal static int TryFind(SqliteConnection connection, ReadOnlySpan<byte> sql, SchemaNames names, out OpenedTables? opened)
+    internal static int TryFind(
+        SqliteConnection connection,
+        ReadOnlySpan<byte> sql,
+        SchemaNames names,
+        out OpenedTables? opened
+    )
     {
         // Skip leading semicolons, which are not valid after EXPLAIN.
         var tokens = new SqlTokens();
         tokens.Read(sql);
         opened = null;
-        int code = connection.TryPrepare([.. "EXPLAIN "u8, .. sql[tokens[0].Start..]], keep: false, out SqliteStatement? explained, out _);
+        int code = connection.TryPrepare(
+            [.. "EXPLAIN "u8, .. sql[tokens[0].Start..]],
+            keep: false,
+            out SqliteStatement? explained,
+            out _
+        );
         using (explained)
         {
             if (code != ResultCode.Ok)
@@ -76,14 +84,19 @@ internal sealed class OpenedTables
                 bool isRead = operation.SequenceEqual("OpenRead"u8) || operation.SequenceEqual("ReopenIdx"u8);
                 if (isRead || operation.StartsWith("Open"u8))
                 {
-                    bool isStored = (isRead || operation.SequenceEqual("OpenWrite"u8)) && explained.Integer(Database) == 0 && (explained.Integer(Flags) & IsRegister) == 0;
+                    bool isStored =
+                        (isRead || operation.SequenceEqual("OpenWrite"u8))
+                        && explained.Integer(Database) == 0
+                        && (explained.Integer(Flags) & IsRegister) == 0;
                     long page = isStored ? explained.Integer(SecondOperand) : 0;
                     _ = isStored && (isRead ? read : written).Add(page);
                     _ = isRead && page == SchemaPage ? ofSchema.Add(cursor) : ofSchema.Remove(cursor);
                 }
                 else if (ofSchema.Count > 0)
                 {
-                    found.ReadsRootPages |= operation.SequenceEqual("Column"u8) ? ofSchema.Contains(cursor) && explained.Integer(SecondOperand) == RootPageColumn
+                    found.ReadsRootPages |=
+                        operation.SequenceEqual("Column"u8)
+                            ? ofSchema.Contains(cursor) && explained.Integer(SecondOperand) == RootPageColumn
                         : operation.SequenceEqual("RowData"u8) ? ofSchema.Contains(cursor)
                         : operation.SequenceEqual("RowCell"u8) && ofSchema.Contains(explained.Integer(SecondOperand));
                 }

@@ -11,13 +11,28 @@ internal static class Pragmas
     /// <summary>Pragmas whose argument is the name of a table or an index.</summary>
     private static readonly HashSet<string> OfTable = new(StringComparer.OrdinalIgnoreCase)
     {
-        "table_info", "table_xinfo", "index_list", "index_info", "index_xinfo", "foreign_key_list",
+        "table_info",
+        "table_xinfo",
+        "index_list",
+        "index_info",
+        "index_xinfo",
+        "foreign_key_list",
     };
 
     private static readonly HashSet<string> InWrites = new(StringComparer.OrdinalIgnoreCase)
     {
-        "user_version", "application_id", "defer_foreign_keys", "table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
-        "foreign_key_list", "foreign_key_check", PageSize,
+        "user_version",
+        "application_id",
+        "defer_foreign_keys",
+        "table_info",
+        "table_xinfo",
+        "table_list",
+        "index_list",
+        "index_info",
+        "index_xinfo",
+        "foreign_key_list",
+        "foreign_key_check",
+        PageSize,
     };
 
     /// <summary>Pragmas that a query may read but not set.</summary>
@@ -27,8 +42,22 @@ internal static class Pragmas
     /// </remarks>
     private static readonly HashSet<string> WithoutArgument = new(StringComparer.OrdinalIgnoreCase)
     {
-        PageSize, "schema_version", "encoding", "foreign_keys", "journal_mode", "user_version", "application_id", "defer_foreign_keys",
-        "read_uncommitted", "recursive_triggers", "synchronous", "auto_vacuum", "cache_size", "busy_timeout", "temp_store", "query_only",
+        PageSize,
+        "schema_version",
+        "encoding",
+        "foreign_keys",
+        "journal_mode",
+        "user_version",
+        "application_id",
+        "defer_foreign_keys",
+        "read_uncommitted",
+        "recursive_triggers",
+        "synchronous",
+        "auto_vacuum",
+        "cache_size",
+        "busy_timeout",
+        "temp_store",
+        "query_only",
     };
 
     /// <summary>
@@ -38,24 +67,65 @@ internal static class Pragmas
     /// </summary>
     private static readonly HashSet<string> OfConnection = new(StringComparer.OrdinalIgnoreCase)
     {
-        "analysis_limit", "auto_vacuum", "automatic_index", "busy_timeout", "cache_size", "cache_spill", "cell_size_check", "checkpoint_fullfsync", "encoding", "fullfsync", "hard_heap_limit",
-        "journal_mode", "journal_size_limit", "locking_mode", "mmap_size", PageSize, "read_uncommitted", "soft_heap_limit", "synchronous", "temp_store", "threads", "trusted_schema",
+        "analysis_limit",
+        "auto_vacuum",
+        "automatic_index",
+        "busy_timeout",
+        "cache_size",
+        "cache_spill",
+        "cell_size_check",
+        "checkpoint_fullfsync",
+        "encoding",
+        "fullfsync",
+        "hard_heap_limit",
+        "journal_mode",
+        "journal_size_limit",
+        "locking_mode",
+        "mmap_size",
+        PageSize,
+        "read_uncommitted",
+        "soft_heap_limit",
+        "synchronous",
+        "temp_store",
+        "threads",
+        "trusted_schema",
         "wal_autocheckpoint",
     };
 
     /// <summary>Pragmas for file or memory maintenance, which the nodes perform automatically.</summary>
-    private static readonly HashSet<string> Maintenance = new(StringComparer.OrdinalIgnoreCase) { "incremental_vacuum", "optimize", "shrink_memory", "wal_checkpoint" };
+    private static readonly HashSet<string> Maintenance = new(StringComparer.OrdinalIgnoreCase)
+    {
+        "incremental_vacuum",
+        "optimize",
+        "shrink_memory",
+        "wal_checkpoint",
+    };
 
     /// <summary>Pragmas that change the behavior of statements and are permanently off.</summary>
     private static readonly HashSet<string> Off = new(StringComparer.OrdinalIgnoreCase)
     {
-        "case_sensitive_like", "count_changes", "empty_result_callbacks", "full_column_names", "ignore_check_constraints", "recursive_triggers", "reverse_unordered_selects",
+        "case_sensitive_like",
+        "count_changes",
+        "empty_result_callbacks",
+        "full_column_names",
+        "ignore_check_constraints",
+        "recursive_triggers",
+        "reverse_unordered_selects",
     };
 
     /// <summary>Settings that have the same value on all nodes, so a write may read them.</summary>
     private static readonly HashSet<string> Fixed = new(StringComparer.OrdinalIgnoreCase)
     {
-        "auto_vacuum", "busy_timeout", "cache_size", "encoding", "journal_mode", "legacy_alter_table", "read_uncommitted", "recursive_triggers", "synchronous", "temp_store",
+        "auto_vacuum",
+        "busy_timeout",
+        "cache_size",
+        "encoding",
+        "journal_mode",
+        "legacy_alter_table",
+        "read_uncommitted",
+        "recursive_triggers",
+        "synchronous",
+        "temp_store",
     };
 
     /// <summary>
@@ -64,15 +134,46 @@ internal static class Pragmas
     /// </summary>
     private static readonly HashSet<string> OtherSettings = new(StringComparer.OrdinalIgnoreCase)
     {
-        "analysis_limit", "automatic_index", "cache_spill", "cell_size_check", "checkpoint_fullfsync", "count_changes", "empty_result_callbacks", "full_column_names", "fullfsync",
-        "ignore_check_constraints", "journal_size_limit", "legacy_alter_table", "legacy_file_format", "locking_mode", "max_page_count", "mmap_size", "reverse_unordered_selects",
-        "secure_delete", "short_column_names", "threads", "trusted_schema", "wal_autocheckpoint", "writable_schema",
+        "analysis_limit",
+        "automatic_index",
+        "cache_spill",
+        "cell_size_check",
+        "checkpoint_fullfsync",
+        "count_changes",
+        "empty_result_callbacks",
+        "full_column_names",
+        "fullfsync",
+        "ignore_check_constraints",
+        "journal_size_limit",
+        "legacy_alter_table",
+        "legacy_file_format",
+        "locking_mode",
+        "max_page_count",
+        "mmap_size",
+        "reverse_unordered_selects",
+        "secure_delete",
+        "short_column_names",
+        "threads",
+        "trusted_schema",
+        "wal_autocheckpoint",
+        "writable_schema",
     };
 
-    private static readonly HashSet<string> InReads = new([.. InWrites, .. WithoutArgument, .. OtherSettings], StringComparer.OrdinalIgnoreCase)
+    private static readonly HashSet<string> InReads = new(
+        [.. InWrites, .. WithoutArgument, .. OtherSettings],
+        StringComparer.OrdinalIgnoreCase
+    )
     {
-        "page_count", "freelist_count", "integrity_check", "quick_check", "compile_options", "function_list", "collation_list", "module_list",
-        "database_list", "data_version",
+        "page_count",
+        "freelist_count",
+        "integrity_check",
+        "quick_check",
+        "compile_options",
+        "function_list",
+        "collation_list",
+        "module_list",
+        "database_list",
+        "data_version",
     };
 
     /// <summary>
@@ -94,16 +195,24 @@ internal static class Pragmas
     internal static bool IsSetting(ReadOnlySpan<byte> name) => WithoutArgument.Contains(Encoding.UTF8.GetString(name));
 
     /// <summary>Whether the pragma disables foreign key enforcement.</summary>
-    internal static bool TurnsOffForeignKeys(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument) => OwnNames.Is(name, "foreign_keys"u8) && IsOff(argument);
+    internal static bool TurnsOffForeignKeys(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument) =>
+        OwnNames.Is(name, "foreign_keys"u8) && IsOff(argument);
 
     /// <summary>Whether the pragma enables foreign key enforcement.</summary>
-    internal static bool TurnsOnForeignKeys(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument) => OwnNames.Is(name, "foreign_keys"u8) && IsOn(argument);
+    internal static bool TurnsOnForeignKeys(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument) =>
+        OwnNames.Is(name, "foreign_keys"u8) && IsOn(argument);
 
     internal static bool IsOn(ReadOnlySpan<byte> argument) =>
-        OwnNames.Is(argument, "on"u8) || OwnNames.Is(argument, "1"u8) || OwnNames.Is(argument, "true"u8) || OwnNames.Is(argument, "yes"u8);
+        OwnNames.Is(argument, "on"u8)
+        || OwnNames.Is(argument, "1"u8)
+        || OwnNames.Is(argument, "true"u8)
+        || OwnNames.Is(argument, "yes"u8);
 
     internal static bool IsOff(ReadOnlySpan<byte> argument) =>
-        OwnNames.Is(argument, "off"u8) || OwnNames.Is(argument, "0"u8) || OwnNames.Is(argument, "false"u8) || OwnNames.Is(argument, "no"u8);
+        OwnNames.Is(argument, "off"u8)
+        || OwnNames.Is(argument, "0"u8)
+        || OwnNames.Is(argument, "false"u8)
+        || OwnNames.Is(argument, "no"u8);
 
     /// <summary>
     /// Whether the pragma is a no-op here: it affects no result, or the setting already has that value.
@@ -111,7 +220,10 @@ internal static class Pragmas
     internal static bool ChangesNothing(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument)
     {
         string text = Encoding.UTF8.GetString(name);
-        return Maintenance.Contains(text) || (!argument.IsEmpty && OfConnection.Contains(text)) || (Off.Contains(text) && IsOff(argument)) || (OwnNames.Is(name, "short_column_names"u8) && IsOn(argument));
+        return Maintenance.Contains(text)
+            || (!argument.IsEmpty && OfConnection.Contains(text))
+            || (Off.Contains(text) && IsOff(argument))
+            || (OwnNames.Is(name, "short_column_names"u8) && IsOn(argument));
     }
 
     /// <summary>
@@ -127,6 +239,7 @@ internal static class Pragmas
     internal static bool IsForReads(ReadOnlySpan<byte> name, bool hasArgument)
     {
         string text = Encoding.UTF8.GetString(name);
-        return InReads.Contains(text) && !(hasArgument && (WithoutArgument.Contains(text) || OtherSettings.Contains(text)));
+        return InReads.Contains(text)
+            && !(hasArgument && (WithoutArgument.Contains(text) || OtherSettings.Contains(text)));
     }
 }

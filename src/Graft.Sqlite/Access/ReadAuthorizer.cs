@@ -43,7 +43,12 @@ internal sealed class ReadAuthorizer
     /// </summary>
     internal void BeginRun() => (IsTrusted, _isRunning, Refusal) = (false, true, null);
 
-    internal Verdict Authorize(AuthorizerAction action, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<byte> within)
+    internal Verdict Authorize(
+        AuthorizerAction action,
+        ReadOnlySpan<byte> first,
+        ReadOnlySpan<byte> second,
+        ReadOnlySpan<byte> within
+    )
     {
         if (IsTrusted)
         {
@@ -56,7 +61,12 @@ internal sealed class ReadAuthorizer
         }
 
         // SQLite compiles an ignored pragma to nothing. How tables are renamed is irrelevant to a query.
-        if (action == AuthorizerAction.Pragma && (Pragmas.ChangesNothing(first, second) || (!second.IsEmpty && OwnNames.Is(first, "legacy_alter_table"u8))))
+        if (
+            action == AuthorizerAction.Pragma
+            && (
+                Pragmas.ChangesNothing(first, second) || (!second.IsEmpty && OwnNames.Is(first, "legacy_alter_table"u8))
+            )
+        )
         {
             return Verdict.Ignore;
         }
@@ -92,18 +102,31 @@ internal sealed class ReadAuthorizer
                     return Verdict.Ignore;
                 }
 
-                return Pragmas.IsForReads(first, !second.IsEmpty) ? Verdict.Allow
-                    : Refuse(Pragmas.IsForWrites(first, !second.IsEmpty) ? Refusals.ReadOnly : Refusals.Pragma(Encoding.UTF8.GetString(first)));
+                return Pragmas.IsForReads(first, !second.IsEmpty)
+                    ? Verdict.Allow
+                    : Refuse(
+                        Pragmas.IsForWrites(first, !second.IsEmpty)
+                            ? Refusals.ReadOnly
+                            : Refusals.Pragma(Encoding.UTF8.GetString(first))
+                    );
             case AuthorizerAction.Transaction or AuthorizerAction.Savepoint:
-                return Refuse("a query is one snapshot already, and has no transaction; leave BEGIN, COMMIT and SAVEPOINT out");
+                return Refuse(
+                    "a query is one snapshot already, and has no transaction; leave BEGIN, COMMIT and SAVEPOINT out"
+                );
             case AuthorizerAction.Function:
                 return Modules.WhyNotCall(second) is { } why ? Refuse(why) : Verdict.Allow;
-            case AuthorizerAction.Read or AuthorizerAction.Insert or AuthorizerAction.Update or AuthorizerAction.Delete
-                when OwnNames.IsOurs(first) || OwnNames.Is(first, "sqlite_dbpage"u8):
+            case AuthorizerAction.Read
+            or AuthorizerAction.Insert
+            or AuthorizerAction.Update
+            or AuthorizerAction.Delete when OwnNames.IsOurs(first) || OwnNames.Is(first, "sqlite_dbpage"u8):
                 return Refuse(Refusals.Own);
-            case AuthorizerAction.Read when ViewsOfOwn.Count > 0 && ViewsOfOwn.Contains(NameText.Fold(Encoding.UTF8.GetString(first))):
+            case AuthorizerAction.Read
+                when ViewsOfOwn.Count > 0 && ViewsOfOwn.Contains(NameText.Fold(Encoding.UTF8.GetString(first))):
                 return Refuse(Refusals.Own);
-            case AuthorizerAction.CreateTempIndex or AuthorizerAction.CreateTempTable or AuthorizerAction.CreateTempTrigger or AuthorizerAction.CreateTempView:
+            case AuthorizerAction.CreateTempIndex
+            or AuthorizerAction.CreateTempTable
+            or AuthorizerAction.CreateTempTrigger
+            or AuthorizerAction.CreateTempView:
                 return Refuse(Refusals.Temporary);
             default:
                 return Verdict.Allow;

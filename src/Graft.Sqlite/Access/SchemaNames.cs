@@ -40,7 +40,9 @@ internal sealed class SchemaNames
         }
 
         MentionsOwn = objects.Any(static one => !OwnNames.IsOurs(one.Name) && OwnNames.AreIn(one.Sql));
-        MentionsSchema = objects.Any(static one => (one.Type[0] == (byte)'v' || one.Type[1] == (byte)'r') && OwnNames.IsSchemaIn(one.Sql));
+        MentionsSchema = objects.Any(static one =>
+            (one.Type[0] == (byte)'v' || one.Type[1] == (byte)'r') && OwnNames.IsSchemaIn(one.Sql)
+        );
         ViewsOfSchema = ShownView.FindAll(objects);
         ViewsOfOwn = MentionsOwn && connection is not null ? FindViewsOfOwn(connection, objects, costs) : [];
     }
@@ -99,9 +101,16 @@ internal sealed class SchemaNames
 
     // Schemas rarely mention internal tables. If one does, compile each view that could read them, directly or through
     // another view. Views that would be slow to compile are rejected unchecked.
-    private HashSet<string> FindViewsOfOwn(SqliteConnection connection, IReadOnlyList<SchemaObject> objects, SchemaCosts costs)
+    private HashSet<string> FindViewsOfOwn(
+        SqliteConnection connection,
+        IReadOnlyList<SchemaObject> objects,
+        SchemaCosts costs
+    )
     {
-        List<(SchemaObject View, SqlWords Words)> others = [.. objects.Where(static one => one.Type[0] == (byte)'v').Select(static one => (one, new SqlWords(one.Sql)))];
+        List<(SchemaObject View, SqlWords Words)> others =
+        [
+            .. objects.Where(static one => one.Type[0] == (byte)'v').Select(static one => (one, new SqlWords(one.Sql))),
+        ];
         var suspects = new List<SchemaObject>();
         Take(static (view, _) => OwnNames.AreIn(view.Sql));
         for (int i = 0; i < suspects.Count; i++)
@@ -132,7 +141,12 @@ internal sealed class SchemaNames
 
     private bool Opens(SqliteConnection connection, string view)
     {
-        int code = OpenedTables.TryFind(connection, Encoding.UTF8.GetBytes($"SELECT * FROM main.{TableShape.Quoted(view)}"), this, out OpenedTables? opened);
+        int code = OpenedTables.TryFind(
+            connection,
+            Encoding.UTF8.GetBytes($"SELECT * FROM main.{TableShape.Quoted(view)}"),
+            this,
+            out OpenedTables? opened
+        );
 
         // A query timeout says nothing about the view, and later queries rely on this result.
         return ErrorClass.IsNodeLocal(code) ? throw connection.Failed(code) : code == ResultCode.Ok && opened!.HasOwn;

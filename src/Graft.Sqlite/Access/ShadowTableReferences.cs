@@ -13,9 +13,7 @@ internal sealed class ShadowTableReferences
     private readonly Dictionary<string, (string Table, string Suffix)> _owners = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _blocked = new(StringComparer.Ordinal);
 
-    private ShadowTableReferences()
-    {
-    }
+    private ShadowTableReferences() { }
 
     /// <summary>Of a schema without such objects.</summary>
     internal static ShadowTableReferences None { get; } = new();
@@ -94,7 +92,8 @@ internal sealed class ShadowTableReferences
             _blocked.TryAdd(
                 owner.Table,
                 $"the virtual table {owner.Table} can't be changed safely while other objects depend on its internal "
-                + $"table {shadow}; remove {cause}");
+                    + $"table {shadow}; remove {cause}"
+            );
         }
     }
 }

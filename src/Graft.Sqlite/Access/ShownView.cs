@@ -27,7 +27,9 @@ internal sealed record ShownView(string Name, byte[] Sql, int Select, SqlWords W
         }
 
         List<ShownView> others =
-            [.. objects.Where(static one => one.Type[0] == (byte)'v').Select(Read).OfType<ShownView>()];
+        [
+            .. objects.Where(static one => one.Type[0] == (byte)'v').Select(Read).OfType<ShownView>(),
+        ];
         var found = new List<ShownView>();
         Take(static view => VisibleSchema.IsNamedIn(view.Sql));
         for (int i = 0; i < found.Count; i++)
@@ -51,8 +53,8 @@ internal sealed record ShownView(string Name, byte[] Sql, int Select, SqlWords W
         tokens.Read(view.Sql);
         int at = NameAt + 1;
         at = tokens.Is(view.Sql, at, "("u8) ? tokens[at].Partner + 1 : at;
-        return tokens.Is(view.Sql, at, "AS"u8) && at + 1 < tokens.Count
-            && !VisibleSchema.CallsTableMain(view.Sql, tokens)
+        return
+            tokens.Is(view.Sql, at, "AS"u8) && at + 1 < tokens.Count && !VisibleSchema.CallsTableMain(view.Sql, tokens)
             ? new ShownView(Encoding.UTF8.GetString(view.Name), view.Sql, tokens[at + 1].Start, new SqlWords(view.Sql))
             : null;
     }

@@ -24,7 +24,14 @@ internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTa
     /// <param name="statement">The statement; null if it is rejected or the text contains none.</param>
     /// <param name="used">The number of bytes consumed.</param>
     /// <returns>The SQLite result code.</returns>
-    internal int TryPrepare(ReadOnlySpan<byte> text, SchemaNames names, BytecodePermissionCheck? rights, bool isWrite, out SqliteStatement? statement, out int used)
+    internal int TryPrepare(
+        ReadOnlySpan<byte> text,
+        SchemaNames names,
+        BytecodePermissionCheck? rights,
+        bool isWrite,
+        out SqliteStatement? statement,
+        out int used
+    )
     {
         Refusal = null;
         connection.KeepsViewsApart = rights is not null;
@@ -83,7 +90,12 @@ internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTa
         return code;
     }
 
-    private int Authorize(ReadOnlySpan<byte> sql, SchemaNames names, BytecodePermissionCheck? rights, bool mayCopySchema)
+    private int Authorize(
+        ReadOnlySpan<byte> sql,
+        SchemaNames names,
+        BytecodePermissionCheck? rights,
+        bool mayCopySchema
+    )
     {
         int code = OpenedTables.TryFind(connection, sql, names, out OpenedTables? opened);
         if (code != ResultCode.Ok)
@@ -91,8 +103,10 @@ internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTa
             return code;
         }
 
-        Refusal = opened!.HasOwn ? Refusals.Own
-            : rights?.AuthorizeOpened(opened, sql) ?? (mayCopySchema && opened.ReadsRootPages ? Refusals.SchemaCopied : null);
+        Refusal = opened!.HasOwn
+            ? Refusals.Own
+            : rights?.AuthorizeOpened(opened, sql)
+                ?? (mayCopySchema && opened.ReadsRootPages ? Refusals.SchemaCopied : null);
         return Refusal is null ? ResultCode.Ok : ResultCode.Authorization;
     }
 
@@ -108,7 +122,9 @@ internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTa
             return code;
         }
 
-        Refusal = opened!.HasOwn ? Refusals.Own : rights.AuthorizeOpened(opened, sql) ?? rights.AuthorizeExplain(opened);
+        Refusal = opened!.HasOwn
+            ? Refusals.Own
+            : rights.AuthorizeOpened(opened, sql) ?? rights.AuthorizeExplain(opened);
         return Refusal is null ? ResultCode.Ok : ResultCode.Authorization;
     }
 
@@ -117,7 +133,8 @@ internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTa
     {
         var tokens = new SqlTokens();
         tokens.Read(sql);
-        int first = !tokens.Is(sql, 0, "EXPLAIN"u8) ? 0
+        int first =
+            !tokens.Is(sql, 0, "EXPLAIN"u8) ? 0
             : tokens.Is(sql, 1, "QUERY"u8) && tokens.Is(sql, 2, "PLAN"u8) ? 3
             : 1;
         return first > 0 && first < tokens.Count ? tokens[first].Start : 0;
@@ -128,6 +145,10 @@ internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTa
     {
         var tokens = new SqlTokens();
         tokens.Read(sql);
-        return tokens.Is(sql, 0, "INSERT"u8) || tokens.Is(sql, 0, "REPLACE"u8) || tokens.Is(sql, 0, "UPDATE"u8) || tokens.Is(sql, 0, "DELETE"u8) || tokens.Is(sql, 0, "WITH"u8);
+        return tokens.Is(sql, 0, "INSERT"u8)
+            || tokens.Is(sql, 0, "REPLACE"u8)
+            || tokens.Is(sql, 0, "UPDATE"u8)
+            || tokens.Is(sql, 0, "DELETE"u8)
+            || tokens.Is(sql, 0, "WITH"u8);
     }
 }

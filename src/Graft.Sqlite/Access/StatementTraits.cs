@@ -102,8 +102,15 @@ internal enum StatementTraits
     MarksLocale = 268435456,
 
     /// <summary>Any setting that applies to the rest of the request.</summary>
-    Switch = SuspendsForeignKeys | ResumesForeignKeys | OpensSchema | ClosesSchema | KeepsReferences | FollowsReferences
-        | TriggersRecurse | TriggersRunOnce,
+    Switch =
+        SuspendsForeignKeys
+        | ResumesForeignKeys
+        | OpensSchema
+        | ClosesSchema
+        | KeepsReferences
+        | FollowsReferences
+        | TriggersRecurse
+        | TriggersRunOnce,
 
     /// <summary>Any of the three statements that begin or end a transaction.</summary>
     Transaction = Begins | Commits | RollsBack,

@@ -30,21 +30,49 @@ internal static class VisibleSchema
 
     private static readonly (string Name, string Sql)[] Tables =
     [
-        ("sqlite_master", Schema), ("sqlite_schema", Schema),
+        ("sqlite_master", Schema),
+        ("sqlite_schema", Schema),
         ("pragma_table_list", "SELECT * FROM main.pragma_table_list WHERE substr(name, 1, 7)<>'_graft_'"),
     ];
 
     // Keywords that start a statement which reads tables or may contain a query.
     private static readonly HashSet<string> Verbs = new(StringComparer.OrdinalIgnoreCase)
     {
-        "SELECT", "WITH", "VALUES", "INSERT", "REPLACE", "UPDATE", "DELETE",
+        "SELECT",
+        "WITH",
+        "VALUES",
+        "INSERT",
+        "REPLACE",
+        "UPDATE",
+        "DELETE",
     };
 
     // Keywords that can follow a table in FROM and are not an alias.
     private static readonly HashSet<string> AfterTable = new(StringComparer.OrdinalIgnoreCase)
     {
-        "CROSS", "EXCEPT", "FULL", "GROUP", "HAVING", "INDEXED", "INNER", "INTERSECT", "JOIN", "LEFT", "LIMIT",
-        "NATURAL", "NOT", "ON", "ORDER", "OUTER", "RETURNING", "RIGHT", "SET", "UNION", "USING", "WHERE", "WINDOW",
+        "CROSS",
+        "EXCEPT",
+        "FULL",
+        "GROUP",
+        "HAVING",
+        "INDEXED",
+        "INNER",
+        "INTERSECT",
+        "JOIN",
+        "LEFT",
+        "LIMIT",
+        "NATURAL",
+        "NOT",
+        "ON",
+        "ORDER",
+        "OUTER",
+        "RETURNING",
+        "RIGHT",
+        "SET",
+        "UNION",
+        "USING",
+        "WHERE",
+        "WINDOW",
     };
 
     /// <summary>Whether the SQL text may list tables.</summary>
@@ -178,8 +206,10 @@ internal static class VisibleSchema
             bool isBehind =
                 tokens.Is(sql, i - 1, "WITH"u8) || tokens.Is(sql, i - 1, "RECURSIVE"u8) || tokens.Is(sql, i - 1, ","u8);
             int at = tokens.Is(sql, i + 1, "("u8) && tokens[i + 1].Partner > 0 ? tokens[i + 1].Partner + 1 : i + 1;
-            bool isQuery = tokens.Is(sql, at + 1, "("u8)
-                || tokens.Is(sql, at + 1, "MATERIALIZED"u8) || tokens.Is(sql, at + 1, "NOT"u8);
+            bool isQuery =
+                tokens.Is(sql, at + 1, "("u8)
+                || tokens.Is(sql, at + 1, "MATERIALIZED"u8)
+                || tokens.Is(sql, at + 1, "NOT"u8);
             _ = isBehind && isQuery && tokens.Is(sql, at, "AS"u8) && names.Add(NameText.Fold(Text(sql, tokens[i])));
         }
 
@@ -209,8 +239,8 @@ internal static class VisibleSchema
         for (int i = 0; i < tokens.Count; i++)
         {
             // A single-quoted token is a string literal unless it appears where a name is expected.
-            bool isText = sql[tokens[i].Start] == (byte)'\''
-                && (i == 0 || !SqlLexer.IsOfWord(sql[tokens[i - 1].Start]));
+            bool isText =
+                sql[tokens[i].Start] == (byte)'\'' && (i == 0 || !SqlLexer.IsOfWord(sql[tokens[i - 1].Start]));
             if (!isText && OwnNames.Is(SqlTokens.Name(sql, tokens[i]), "main"u8) && !tokens.Is(sql, i + 1, "."u8))
             {
                 return true;
@@ -228,7 +258,8 @@ internal static class VisibleSchema
         SqlTokens tokens,
         int start,
         HashSet<string> hidden,
-        bool mayUseTable)
+        bool mayUseTable
+    )
     {
         var words = new SqlWords(sql);
         bool hasRowId = mayUseTable && (words.Has("rowid") || words.Has("oid") || words.Has("_rowid_"));
@@ -243,8 +274,8 @@ internal static class VisibleSchema
             }
 
             ReadOnlySpan<byte> name = SqlTokens.Name(sql, token);
-            bool isQualified = i > 1 && tokens.Is(sql, i - 1, "."u8)
-                && OwnNames.Is(SqlTokens.Name(sql, tokens[i - 2]), "main"u8);
+            bool isQualified =
+                i > 1 && tokens.Is(sql, i - 1, "."u8) && OwnNames.Is(SqlTokens.Name(sql, tokens[i - 2]), "main"u8);
             if (isQualified)
             {
                 text.Write(sql[done..tokens[i - 2].Start]);
@@ -269,14 +300,22 @@ internal static class VisibleSchema
     }
 
     private static bool IsInFrom(ReadOnlySpan<byte> sql, SqlTokens tokens, int first, int last) =>
-        (tokens.Is(sql, first - 1, "FROM"u8) || tokens.Is(sql, first - 1, "JOIN"u8)
-            || tokens.Is(sql, first - 1, ","u8) || tokens.Is(sql, first - 1, "("u8))
-        && !tokens.Is(sql, last + 1, "."u8) && !(tokens.Is(sql, 0, "DELETE"u8) && first == 2);
+        (
+            tokens.Is(sql, first - 1, "FROM"u8)
+            || tokens.Is(sql, first - 1, "JOIN"u8)
+            || tokens.Is(sql, first - 1, ","u8)
+            || tokens.Is(sql, first - 1, "("u8)
+        )
+        && !tokens.Is(sql, last + 1, "."u8)
+        && !(tokens.Is(sql, 0, "DELETE"u8) && first == 2);
 
     private static bool HasAlias(ReadOnlySpan<byte> sql, SqlTokens tokens, int at) =>
-        at < tokens.Count && (SqlLexer.IsOfWord(sql[tokens[at].Start])
-            ? !AfterTable.Contains(Text(sql, tokens[at]))
-            : sql[tokens[at].Start] is (byte)'"' or (byte)'[' or (byte)'`' or (byte)'\'');
+        at < tokens.Count
+        && (
+            SqlLexer.IsOfWord(sql[tokens[at].Start])
+                ? !AfterTable.Contains(Text(sql, tokens[at]))
+                : sql[tokens[at].Start] is (byte)'"' or (byte)'[' or (byte)'`' or (byte)'\''
+        );
 
     private static string Text(ReadOnlySpan<byte> sql, in SqlToken token) =>
         Encoding.UTF8.GetString(SqlTokens.Name(sql, token));

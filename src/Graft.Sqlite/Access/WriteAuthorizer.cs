@@ -147,14 +147,20 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
     /// <summary>Whether the table is the <c>_stat</c> shadow table in which FTS4 stores its options.</summary>
     internal bool IsStatOfVirtual(ReadOnlySpan<byte> table) =>
-        table.EndsWith("_stat"u8) && _virtualTables.Contains(NameText.Of(table[..^"_stat".Length]))
+        table.EndsWith("_stat"u8)
+        && _virtualTables.Contains(NameText.Of(table[..^"_stat".Length]))
         && MayBeShadow(NameText.Of(table));
 
     /// <summary>Whether a table whose name is that of a virtual table and a suffix is treated as part of it.</summary>
     internal bool MayBeShadow(string table) => !rules.MatchesShadowTablesByModule || _shadowTables.Contains(table);
 
     internal Verdict Authorize(
-        AuthorizerAction action, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<byte> database, ReadOnlySpan<byte> within)
+        AuthorizerAction action,
+        ReadOnlySpan<byte> first,
+        ReadOnlySpan<byte> second,
+        ReadOnlySpan<byte> database,
+        ReadOnlySpan<byte> within
+    )
     {
         if (IsTrusted)
         {
@@ -202,10 +208,23 @@ internal sealed class WriteAuthorizer(SqlRules rules)
                     ? Verdict.Allow
                     : Refuse(Refusals.Locale);
             case AuthorizerAction.Function:
-                return (Modules.WhyNotCall(second) ?? (rules.TrustsSchema && _costs.IsViewOrTrigger(within) ? SchemaFunctions.WhyNotCall(second) : null)) is { } why ? Refuse(why) : Verdict.Allow;
+                return
+                    (
+                        Modules.WhyNotCall(second)
+                        ?? (
+                            rules.TrustsSchema && _costs.IsViewOrTrigger(within)
+                                ? SchemaFunctions.WhyNotCall(second)
+                                : null
+                        )
+                    )
+                        is { } why
+                    ? Refuse(why)
+                    : Verdict.Allow;
             case AuthorizerAction.Transaction:
-                Traits |= OwnNames.Is(first, "BEGIN"u8) ? StatementTraits.Begins
-                    : OwnNames.Is(first, "ROLLBACK"u8) ? StatementTraits.RollsBack : StatementTraits.Commits;
+                Traits |=
+                    OwnNames.Is(first, "BEGIN"u8) ? StatementTraits.Begins
+                    : OwnNames.Is(first, "ROLLBACK"u8) ? StatementTraits.RollsBack
+                    : StatementTraits.Commits;
                 return Verdict.Allow;
             case AuthorizerAction.Savepoint:
                 return AuthorizeSavepoint(first, second);
@@ -229,12 +248,18 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     }
 
     private static bool IsInner(ReadOnlySpan<byte> table) =>
-        OwnNames.Is(table, "dbstat"u8) || OwnNames.Is(table, "sqlite_stmt"u8) || OwnNames.Is(table, "sqlite_dbpage"u8)
-        || OwnNames.Is(table, "bytecode"u8) || OwnNames.Is(table, "tables_used"u8);
+        OwnNames.Is(table, "dbstat"u8)
+        || OwnNames.Is(table, "sqlite_stmt"u8)
+        || OwnNames.Is(table, "sqlite_dbpage"u8)
+        || OwnNames.Is(table, "bytecode"u8)
+        || OwnNames.Is(table, "tables_used"u8);
 
     private Verdict AuthorizeRead(ReadOnlySpan<byte> table, ReadOnlySpan<byte> column)
     {
-        if (OwnNames.IsOurs(table) || (ViewsOfOwn.Count > 0 && ViewsOfOwn.Contains(NameText.Fold(Encoding.UTF8.GetString(table)))))
+        if (
+            OwnNames.IsOurs(table)
+            || (ViewsOfOwn.Count > 0 && ViewsOfOwn.Contains(NameText.Fold(Encoding.UTF8.GetString(table))))
+        )
         {
             return Refuse(Refusals.Own);
         }
@@ -247,7 +272,9 @@ internal sealed class WriteAuthorizer(SqlRules rules)
         RecordVirtual(table);
 
         // A table's root page depends on how our internal rows are interleaved with the user's.
-        return OwnNames.IsSchema(table) && OwnNames.Is(column, "rootpage"u8) && !IsVacuuming ? Verdict.Ignore : Verdict.Allow;
+        return OwnNames.IsSchema(table) && OwnNames.Is(column, "rootpage"u8) && !IsVacuuming
+            ? Verdict.Ignore
+            : Verdict.Allow;
     }
 
     private Verdict AuthorizePragma(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument, ReadOnlySpan<byte> database)
@@ -281,14 +308,18 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             return Verdict.Allow;
         }
 
-        return Pragmas.IsForWrites(name, !argument.IsEmpty) ? Verdict.Allow : Refuse(Refusals.Pragma(Encoding.UTF8.GetString(name)));
+        return Pragmas.IsForWrites(name, !argument.IsEmpty)
+            ? Verdict.Allow
+            : Refuse(Refusals.Pragma(Encoding.UTF8.GetString(name)));
     }
 
     // ADD COLUMN with a CHECK, with a NOT NULL generated column, or on a STRICT table finishes by querying
     // pragma_quick_check for that table (sqlite3AlterFinishAddColumn in alter.c). A client cannot add anything to that
     // query.
     private bool IsCheckOfAltered(ReadOnlySpan<byte> pragma) =>
-        _isRunning && _runningTraits.HasFlag(StatementTraits.Alters) && rules.ChecksAddedColumns
+        _isRunning
+        && _runningTraits.HasFlag(StatementTraits.Alters)
+        && rules.ChecksAddedColumns
         && OwnNames.Is(pragma, "quick_check"u8);
 
     // Violations that the request causes are detected when it completes.
@@ -336,22 +367,32 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     {
         if (rules.SwitchesRecursiveTriggers && !argument.IsEmpty && OwnNames.Is(name, "recursive_triggers"u8))
         {
-            Traits |= StatementTraits.Pragma
+            Traits |=
+                StatementTraits.Pragma
                 | (Pragmas.IsOn(argument) ? StatementTraits.TriggersRecurse : StatementTraits.TriggersRunOnce);
             return Verdict.Ignore;
         }
 
-        if (rules.TakesSettings && (Pragmas.ChangesNothing(name, argument) || (argument.IsEmpty && Pragmas.IsFixed(name))))
+        if (
+            rules.TakesSettings
+            && (Pragmas.ChangesNothing(name, argument) || (argument.IsEmpty && Pragmas.IsFixed(name)))
+        )
         {
             Traits |= StatementTraits.Pragma;
-            return Pragmas.ChangesNothing(name, argument) && !(rules.TellsJournal && Pragmas.RequestsWal(name, argument))
+            return
+                Pragmas.ChangesNothing(name, argument) && !(rules.TellsJournal && Pragmas.RequestsWal(name, argument))
                 ? Verdict.Ignore
                 : Verdict.Allow;
         }
 
-        StatementTraits switched = argument.IsEmpty ? StatementTraits.None
-            : rules.AddsVirtualTables && OwnNames.Is(name, "writable_schema"u8) ? Pragmas.IsOn(argument) ? StatementTraits.OpensSchema : StatementTraits.ClosesSchema
-            : rules.TakesSettings && OwnNames.Is(name, "legacy_alter_table"u8) ? Pragmas.IsOn(argument) ? StatementTraits.KeepsReferences : StatementTraits.FollowsReferences
+        StatementTraits switched =
+            argument.IsEmpty ? StatementTraits.None
+            : rules.AddsVirtualTables && OwnNames.Is(name, "writable_schema"u8)
+                ? Pragmas.IsOn(argument) ? StatementTraits.OpensSchema
+                    : StatementTraits.ClosesSchema
+            : rules.TakesSettings && OwnNames.Is(name, "legacy_alter_table"u8)
+                ? Pragmas.IsOn(argument) ? StatementTraits.KeepsReferences
+                    : StatementTraits.FollowsReferences
             : StatementTraits.None;
         Traits |= switched == StatementTraits.None ? StatementTraits.None : StatementTraits.Pragma | switched;
         return switched == StatementTraits.None ? null : Verdict.Ignore;
@@ -374,8 +415,12 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             return Refuse(referenced);
         }
 
-        if (!_isRunning && action != AuthorizerAction.Delete && Blockers.Calls is { Count: > 0 }
-            && Blockers.Calls.TryGetValue(NameText.Fold(NameText.Of(table)), out string? call))
+        if (
+            !_isRunning
+            && action != AuthorizerAction.Delete
+            && Blockers.Calls is { Count: > 0 }
+            && Blockers.Calls.TryGetValue(NameText.Fold(NameText.Of(table)), out string? call)
+        )
         {
             return Refuse(call);
         }
@@ -387,36 +432,58 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
         if (!_isRunning && rules.BoundsTriggerMemory)
         {
-            RowOperation operation = action == AuthorizerAction.Insert ? RowOperation.Insert
+            RowOperation operation =
+                action == AuthorizerAction.Insert ? RowOperation.Insert
                 : action == AuthorizerAction.Update ? RowOperation.Update
                 : RowOperation.Delete;
             _writes.Add(new TableWrite(NameText.Fold(NameText.Of(table)), operation));
         }
 
         RecordVirtual(table);
-        if (action == AuthorizerAction.Insert && within.IsEmpty && Traits.HasFlag(StatementTraits.TouchesVirtual)
-            && _virtualTables.Contains(NameText.Of(table)))
+        if (
+            action == AuthorizerAction.Insert
+            && within.IsEmpty
+            && Traits.HasFlag(StatementTraits.TouchesVirtual)
+            && _virtualTables.Contains(NameText.Of(table))
+        )
         {
-            Traits |= StatementTraits.InsertsVirtual
+            Traits |=
+                StatementTraits.InsertsVirtual
                 | (_fullTextTables.Contains(NameText.Of(table)) ? StatementTraits.InsertsFullText : 0);
         }
 
         Traits |= within.IsEmpty && _costs.IsView(table) ? StatementTraits.ChangesView : StatementTraits.None;
-        Traits |= StatementTraits.ChangesRows | (OwnNames.IsStatistics(table) ? StatementTraits.WritesStatistics : StatementTraits.None);
+        Traits |=
+            StatementTraits.ChangesRows
+            | (OwnNames.IsStatistics(table) ? StatementTraits.WritesStatistics : StatementTraits.None);
         return Verdict.Allow;
     }
 
-    private Verdict AuthorizeSchemaChange(AuthorizerAction action, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<byte> database)
+    private Verdict AuthorizeSchemaChange(
+        AuthorizerAction action,
+        ReadOnlySpan<byte> first,
+        ReadOnlySpan<byte> second,
+        ReadOnlySpan<byte> database
+    )
     {
         Traits |= StatementTraits.ChangesSchema;
         switch (action)
         {
-            case AuthorizerAction.CreateTempIndex or AuthorizerAction.CreateTempTable or AuthorizerAction.CreateTempTrigger or AuthorizerAction.CreateTempView
-                or AuthorizerAction.DropTempIndex or AuthorizerAction.DropTempTable or AuthorizerAction.DropTempTrigger or AuthorizerAction.DropTempView:
+            case AuthorizerAction.CreateTempIndex
+            or AuthorizerAction.CreateTempTable
+            or AuthorizerAction.CreateTempTrigger
+            or AuthorizerAction.CreateTempView
+            or AuthorizerAction.DropTempIndex
+            or AuthorizerAction.DropTempTable
+            or AuthorizerAction.DropTempTrigger
+            or AuthorizerAction.DropTempView:
                 return Refuse(Refusals.Temporary);
             case AuthorizerAction.AlterTable:
                 Traits |= StatementTraits.Alters | StatementTraits.ReadsAllRows;
-                return IsShadowOfClient(second) ? Refuse(Refusals.Shadow(Encoding.UTF8.GetString(second))) : OwnNames.Is(first, "temp"u8) ? Refuse(Refusals.Temporary) : OwnNames.IsOurs(second) ? Refuse(Refusals.Own) : Verdict.Allow;
+                return IsShadowOfClient(second) ? Refuse(Refusals.Shadow(Encoding.UTF8.GetString(second)))
+                    : OwnNames.Is(first, "temp"u8) ? Refuse(Refusals.Temporary)
+                    : OwnNames.IsOurs(second) ? Refuse(Refusals.Own)
+                    : Verdict.Allow;
             case AuthorizerAction.CreateTable when _isRunning && !_runningTraits.HasFlag(StatementTraits.ChangesSchema):
                 ImplicitlyCreated = NameText.Of(first);
                 break;

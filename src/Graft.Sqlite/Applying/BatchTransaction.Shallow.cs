@@ -16,8 +16,7 @@ internal sealed partial class BatchTransaction
     /// next call must be <see cref="Apply"/> with the same command.
     /// </summary>
     /// <inheritdoc cref="Apply"/>
-    internal bool TryApplyShallow(
-        ReadOnlyMemory<byte> command, in AppliedAt at, [NotNullWhen(true)] out byte[]? answer)
+    internal bool TryApplyShallow(ReadOnlyMemory<byte> command, in AppliedAt at, [NotNullWhen(true)] out byte[]? answer)
     {
         answer = null;
         if (agreement.InForce is null || AuthorizeSender(ref command) is not null || !_executor.IsShallow(command))

@@ -13,8 +13,8 @@ internal sealed partial class BatchTransaction(
     UploadAssembler loads,
     EngineUpgrade succession,
     ExpensiveStatementCache costly,
-    CorruptionCheck damage)
-    : IDisposable
+    CorruptionCheck damage
+) : IDisposable
 {
     private const int LostTransactionsMax = 16;
 
@@ -82,7 +82,8 @@ internal sealed partial class BatchTransaction(
             SqlCommandKind kind = SqlCommandCodec.ReadKind(command, out ReadOnlyMemory<byte> body, LastKind);
             return kind == SqlCommandKind.Agree ? Agree(body)
                 : agreement.InForce is null ? _executor.RefuseUnread(Refusals.NotAgreed)
-                : kind == SqlCommandKind.As ? ApplyAs(SqlCommandCodec.ReadAs(body, out ReadOnlyMemory<byte> inner), inner, at)
+                : kind == SqlCommandKind.As
+                    ? ApplyAs(SqlCommandCodec.ReadAs(body, out ReadOnlyMemory<byte> inner), inner, at)
                 : IsRequest(kind) ? ApplyRequest(kind, body, at, user: null)
                 : kind == SqlCommandKind.Vacuum ? Vacuum(at)
                 : kind == SqlCommandKind.Accounts ? ChangeAccounts(body, at)
@@ -138,7 +139,11 @@ internal sealed partial class BatchTransaction(
     internal bool TryKeep()
     {
         session.ThrowIfFileFailed();
-        bool isAlone = HasIncoming || Successor is not null || _changesAccounts || _nextTimeZone is not null
+        bool isAlone =
+            HasIncoming
+            || Successor is not null
+            || _changesAccounts
+            || _nextTimeZone is not null
             || _nextDropTableCascade is not null;
         if (isAlone || _entries.Count > KeptEntriesMax)
         {
@@ -182,10 +187,12 @@ internal sealed partial class BatchTransaction(
         try
         {
             SqlCommandKind kind = SqlCommandCodec.ReadKind(command, out ReadOnlyMemory<byte> body, LastKind);
-            answer = IsRequest(kind) ? ApplyRequest(kind, body, at, user)
+            answer =
+                IsRequest(kind) ? ApplyRequest(kind, body, at, user)
                 : CommandParts.Are(kind) ? ApplyPart(kind, body, at, user)
                 : _executor.RefuseUnread(
-                    $"{user} lacks the permissions read and write for all tables, which this takes");
+                    $"{user} lacks the permissions read and write for all tables, which this takes"
+                );
         }
         catch (SqlFormatException damaged)
         {
@@ -234,7 +241,9 @@ internal sealed partial class BatchTransaction(
     private StatementRights RightsOf(string user)
     {
         Account? account = accounts.Current.Accounts.GetValueOrDefault(user);
-        return session.Rules.JudgesOpenedTables ? new BytecodePermissionCheck(account, user, isQuery: false) : new AuthorizerPermissionCheck(account, user, session.Triggers());
+        return session.Rules.JudgesOpenedTables
+            ? new BytecodePermissionCheck(account, user, isQuery: false)
+            : new AuthorizerPermissionCheck(account, user, session.Triggers());
     }
 
     // Each part is alone in its batch, like the chunks of an upload. So is the assembled command, which therefore never
@@ -281,8 +290,12 @@ internal sealed partial class BatchTransaction(
                 return ApplyRequest(kind, body, at, user);
             }
 
-            if (kind == SqlCommandKind.As && user is null && SqlCommandCodec.ReadAs(body, out ReadOnlyMemory<byte> inner) is var other
-                && IsRequest(SqlCommandCodec.ReadKind(inner, out _, LastKind)))
+            if (
+                kind == SqlCommandKind.As
+                && user is null
+                && SqlCommandCodec.ReadAs(body, out ReadOnlyMemory<byte> inner) is var other
+                && IsRequest(SqlCommandCodec.ReadKind(inner, out _, LastKind))
+            )
             {
                 return ApplyAs(other, inner, at);
             }
@@ -297,14 +310,18 @@ internal sealed partial class BatchTransaction(
 
     // Each such statement restarts the batch. Without a limit, one request containing many of them would stall every
     // node for hours.
-    private static void Skip(List<SkippedStatement> skipped, SkippedStatement lost) => skipped.Add(
-        skipped.Count < LostTransactionsMax ? lost : lost with
-        {
-            Ordinal = SkippedStatement.Whole,
-            Code = ResultCode.Abort,
-            Message = Refusals.TooManyRollbacks,
-            FailsAlone = false,
-        });
+    private static void Skip(List<SkippedStatement> skipped, SkippedStatement lost) =>
+        skipped.Add(
+            skipped.Count < LostTransactionsMax
+                ? lost
+                : lost with
+                {
+                    Ordinal = SkippedStatement.Whole,
+                    Code = ResultCode.Abort,
+                    Message = Refusals.TooManyRollbacks,
+                    FailsAlone = false,
+                }
+        );
 
     // Alone in its batch, so it never causes other entries to be replayed.
     private byte[] RunLoaded(ReadOnlyMemory<byte> body, in AppliedAt at)
@@ -340,7 +357,8 @@ internal sealed partial class BatchTransaction(
             if (end.Answer is null || !end.Answer.AsSpan().SequenceEqual(entry.Answer))
             {
                 throw new InvalidOperationException(
-                    $"The entry at {entry.At.Index} was applied anew, because a later one rolled its transaction back, and answered otherwise than before.");
+                    $"The entry at {entry.At.Index} was applied anew, because a later one rolled its transaction back, and answered otherwise than before."
+                );
             }
         }
     }
@@ -359,13 +377,17 @@ internal sealed partial class BatchTransaction(
             }
 
             return entry.Kind == SqlCommandKind.Transaction
-                ? new TransactionReplay(_executor, Ids, session.Rules).Run(entry.Body, entry.At, entry.Skipped)
+                    ? new TransactionReplay(_executor, Ids, session.Rules).Run(entry.Body, entry.At, entry.Skipped)
                 : isLoaded ? _executor.RunLoaded(entry.StepBudget, entry.At, entry.Skipped)
                 : _executor.Run(entry.Body, entry.At, entry.Skipped, hasLittleStack);
         }
         finally
         {
-            (session.Hooks.Authorizer.Rights, session.Cache.IsPaused, session.Connection.KeepsViewsApart) = (null, false, false);
+            (session.Hooks.Authorizer.Rights, session.Cache.IsPaused, session.Connection.KeepsViewsApart) = (
+                null,
+                false,
+                false
+            );
         }
     }
 
@@ -513,7 +535,9 @@ internal sealed partial class BatchTransaction(
     {
         if (_isOpen)
         {
-            throw new InvalidOperationException("A VACUUM came in the middle of a batch, though it said that it stands alone.");
+            throw new InvalidOperationException(
+                "A VACUUM came in the middle of a batch, though it said that it stands alone."
+            );
         }
 
         session.ThrowIfFileFailed();

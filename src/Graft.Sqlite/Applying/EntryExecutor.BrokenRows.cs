@@ -96,8 +96,10 @@ internal sealed partial class EntryExecutor
                         folded,
                         new ForeignKeyViolation(
                             ForeignKeyViolation.KeyOf(reference.Columns, row, table.KeyColumns),
-                            ForeignKeyViolation.ValueOf(row, table.KeyColumns, reference.Count)),
-                        Missing(name, reference.Parent));
+                            ForeignKeyViolation.ValueOf(row, table.KeyColumns, reference.Count)
+                        ),
+                        Missing(name, reference.Parent)
+                    );
                 });
             }
         }

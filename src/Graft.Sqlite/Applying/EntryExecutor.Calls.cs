@@ -66,7 +66,11 @@ internal sealed partial class EntryExecutor
     internal void BeginCalls(in TransactionHead head, bool isAgain)
     {
         _head = new SqlCommandHead(
-            AllOrNothing: false, BindStrictly: false, head.StepBudget, SqlFormat.CommandAnswerBytesMax);
+            AllOrNothing: false,
+            BindStrictly: false,
+            head.StepBudget,
+            SqlFormat.CommandAnswerBytesMax
+        );
         Begin(new AppliedAt(default, head.Time, head.Seed), _calls.Skipped);
         (_calls.AreOpen, _inTransaction, _authorizer.IsInteractive, _calls.Ids) = (true, true, true, head.Ids);
         session.Hooks.Ids?.BeginTransaction();
@@ -118,7 +122,8 @@ internal sealed partial class EntryExecutor
         // Needed even for a call without statements: state left by an earlier entry is not the same on every node.
         session.Hooks.Ids?.BeginCall(call.Ids, isAgain: call.Digest is not null, _calls.Ids);
         session.Functions.Recorded.BeginCall(
-            call.Digest is null ? default(ReadOnlyMemory<byte>?) : call.RecordedResults);
+            call.Digest is null ? default(ReadOnlyMemory<byte>?) : call.RecordedResults
+        );
         bool isUnit = !call.Body.IsEmpty && _head.ExpectsRowCounts;
         if (isUnit)
         {
@@ -225,9 +230,10 @@ internal sealed partial class EntryExecutor
     /// <returns>Whether the connection's schema information may be stale.</returns>
     internal bool ForgetCalls()
     {
-        bool hasChanged = _schemaStale
-            || ((_traits | _calls.EarlierTraits)
-                & (StatementTraits.WritesStatistics | StatementTraits.ChangesSchema)) != 0;
+        bool hasChanged =
+            _schemaStale
+            || ((_traits | _calls.EarlierTraits) & (StatementTraits.WritesStatistics | StatementTraits.ChangesSchema))
+                != 0;
         (_calls.AreOpen, _authorizer.IsInteractive, _schemaStale) = (false, false, false);
         ForgetSwitches();
         _answer.ReleaseBuffer();
@@ -258,8 +264,10 @@ internal sealed partial class EntryExecutor
     {
         _calls.RowsEmitted += _answer.EndRows(0, 0);
         _meter.Pay(_answer.Length / AnswerBytesPerStep);
-        _calls.IsOutOfSpace = !_answer.IsOverLimit
-            && _answer.EndChunk(isWanted: _calls.Pieces is not null) is { } piece && !_calls.Pieces!.TryAdd(piece);
+        _calls.IsOutOfSpace =
+            !_answer.IsOverLimit
+            && _answer.EndChunk(isWanted: _calls.Pieces is not null) is { } piece
+            && !_calls.Pieces!.TryAdd(piece);
         if (_answer.IsOverLimit || _calls.IsOutOfSpace || _meter.Left < steps)
         {
             return false;
@@ -317,7 +325,8 @@ internal sealed partial class EntryExecutor
 
     private void ValidateCommit()
     {
-        string? broken = HasDeferredViolations() ? Refusals.ForeignKey
+        string? broken =
+            HasDeferredViolations() ? Refusals.ForeignKey
             : _foreignKeys.RanWithout ? NewlyBrokenKeys()
             : null;
         if (broken is not null)

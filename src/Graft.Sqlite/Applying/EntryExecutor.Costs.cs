@@ -23,8 +23,9 @@ internal sealed partial class EntryExecutor
             Refuse(
                 ResultCode.Error,
                 cost.Depth >= SqlCost.Fatal.Depth ? Refusals.RowBesideFrom
-                : cost.Depth >= SqlCost.DeepColumns.Depth ? Refusals.DeepColumns
-                : Refusals.TooDeep);
+                    : cost.Depth >= SqlCost.DeepColumns.Depth ? Refusals.DeepColumns
+                    : Refusals.TooDeep
+            );
             return false;
         }
 
@@ -33,7 +34,10 @@ internal sealed partial class EntryExecutor
 
     private bool PayForSchema(StatementTraits traits) =>
         (traits & (StatementTraits.ChangesSchema | StatementTraits.WritesStatistics)) == 0
-        || Pay((session.Costs.TextBytes / SchemaBytesPerStep) + (traits.HasFlag(StatementTraits.Alters) ? session.Costs.Views : 0));
+        || Pay(
+            (session.Costs.TextBytes / SchemaBytesPerStep)
+                + (traits.HasFlag(StatementTraits.Alters) ? session.Costs.Views : 0)
+        );
 
     private bool Pay(long steps)
     {
@@ -54,9 +58,12 @@ internal sealed partial class EntryExecutor
     {
         int longest = Math.Max(Math.Max(_binder.Longest, cost.Longest), session.Costs.LongestLiteral);
         return traits.HasFlag(StatementTraits.ChangesSchema)
-
             // A schema row also contains the name twice.
-            ? EntryMeter.LevelFor(3L * Math.Max(longest, session.Costs.LongestText), _level, session.Rules.ValueLevelMax)
+            ? EntryMeter.LevelFor(
+                3L * Math.Max(longest, session.Costs.LongestText),
+                _level,
+                session.Rules.ValueLevelMax
+            )
             : EntryMeter.LevelFor(longest, _level, session.Rules.ValueLevelMax);
     }
 
@@ -79,29 +86,38 @@ internal sealed partial class EntryExecutor
     internal long StepsTaken => _meter.Used;
 
     // The number of a statement's steps that count as one.
-    private int ShareOf(StatementTraits traits) => traits.HasFlag(StatementTraits.ReadsAllRows) ? session.Rules.StepsOfUpkeep : 1;
+    private int ShareOf(StatementTraits traits) =>
+        traits.HasFlag(StatementTraits.ReadsAllRows) ? session.Rules.StepsOfUpkeep : 1;
 
     // SQLite's inner statements are not included in the statement's own counter. The hook counts both, in whole
     // thousands.
-    private long StepsOfCheck(SqliteStatement statement) => !_authorizer.HasCheckedRows ? 0
-        : Math.Max(0, session.Hooks.StepsSeen - statement.Steps);
+    private long StepsOfCheck(SqliteStatement statement) =>
+        !_authorizer.HasCheckedRows ? 0 : Math.Max(0, session.Hooks.StepsSeen - statement.Steps);
 
     // SQLite returns TOOBIG for a value or row over the current limit. At the highest level that is an ordinary error.
     // The 'integrity-check' of FTS3 and FTS4 reports corruption if it cannot read a value, whereas FTS5 reports that
     // the value is too long.
     private bool IsTooLong(int code, int level, StatementTraits traits, in SqlCost cost) =>
-        (ResultCode.Primary(code) == ResultCode.TooBig
-            || (session.Rules.KeepsLongPieces && level < session.Rules.ValueLevelMax
+        (
+            ResultCode.Primary(code) == ResultCode.TooBig
+            || (
+                session.Rules.KeepsLongPieces
+                && level < session.Rules.ValueLevelMax
                 && session.Hooks.Pieces.HasLost(
                     session.Connection,
                     _authorizer,
                     code == ResultCode.Done && !traits.HasFlag(StatementTraits.ChangesSchema)
                         ? _authorizer.IsVirtual
-                        : IsStillVirtual))
-            || (code == ResultCode.CorruptVirtualTable && session.Rules.ChecksLongTexts
+                        : IsStillVirtual
+                )
+            )
+            || (
+                code == ResultCode.CorruptVirtualTable
+                && session.Rules.ChecksLongTexts
                 && (traits & (StatementTraits.InsertsVirtual | StatementTraits.InsertsFullText))
-                    == StatementTraits.InsertsVirtual))
-        && (level < session.Rules.ValueLevelMax || BytesOf(cost, level) < EntryMeter.BytesAt(level));
+                    == StatementTraits.InsertsVirtual
+            )
+        ) && (level < session.Rules.ValueLevelMax || BytesOf(cost, level) < EntryMeter.BytesAt(level));
 
     // The statement may have dropped the table, or rolled back the transaction that created it.
     private bool IsStillVirtual(string table) => _authorizer.IsVirtual(table) && HasTable(table);
@@ -109,7 +125,8 @@ internal sealed partial class EntryExecutor
     private bool HasTable(string table)
     {
         using SqliteStatement find = session.Connection.Prepare(
-            "SELECT 1 FROM sqlite_master WHERE type='table' AND name=?1 COLLATE NOCASE");
+            "SELECT 1 FROM sqlite_master WHERE type='table' AND name=?1 COLLATE NOCASE"
+        );
         find.BindText(1, NameText.Bytes(table));
         return find.StepOrThrow();
     }
@@ -179,8 +196,10 @@ internal sealed partial class EntryExecutor
         // Even a failed ALTER TABLE or CREATE INDEX raises the row estimates in memory (sqlite3DefaultRowEst in
         // build.c). The rollback resets them only if the transaction changed the schema, which depends on the batch.
         const StatementTraits Relevant = StatementTraits.ChangesSchema | StatementTraits.WritesStatistics;
-        if (session.Rules.ResetsEstimatesOnRollback
-            && ((_traits | _calls.EarlierTraits) & Relevant) == StatementTraits.ChangesSchema)
+        if (
+            session.Rules.ResetsEstimatesOnRollback
+            && ((_traits | _calls.EarlierTraits) & Relevant) == StatementTraits.ChangesSchema
+        )
         {
             session.ReloadStatistics();
         }

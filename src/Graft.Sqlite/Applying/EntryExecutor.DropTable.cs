@@ -44,8 +44,12 @@ internal sealed partial class EntryExecutor
     // dropped table, because only the implicit DELETE would have subtracted them. In that case the rows decide.
     private bool HasDeferredViolations()
     {
-        if (_foreignKeys.IsCountStale && session.HasOpenForeignKeys()
-            && CountBrokenKeys(skipsMissingTables: true).Count == 0 && Refusal is null)
+        if (
+            _foreignKeys.IsCountStale
+            && session.HasOpenForeignKeys()
+            && CountBrokenKeys(skipsMissingTables: true).Count == 0
+            && Refusal is null
+        )
         {
             // This resets the counter and expires all prepared statements, so the cache has to be cleared next.
             session.Connection.Execute("PRAGMA defer_foreign_keys=OFF");

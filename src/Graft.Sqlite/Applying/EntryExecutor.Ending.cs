@@ -7,23 +7,27 @@ internal sealed partial class EntryExecutor
 {
     // Whether the statement runs in a transaction that continues if the statement fails.
     private bool MayFailAlone(SqliteStatement statement, StatementTraits traits) =>
-        _inTransaction && session.Rules.UndoesWholeStatements && !statement.IsReadOnly
+        _inTransaction
+        && session.Rules.UndoesWholeStatements
+        && !statement.IsReadOnly
         && !(_calls.AreOpen ? _head.ExpectsRowCounts : IsAtomic)
         && !traits.HasFlag(StatementTraits.DefersForeignKeys);
 
     // A statement that an immediate foreign key forbids may leave what it has added to the count of deferred ones, so
     // that SQLite refuses the COMMIT although no row is broken. A key to a shadow table fails inside a virtual table,
     // where SQLite may have no statement journal, and leaves the index partly changed.
-    private bool IsUndoneBySqlite(int code, SqliteStatement statement) => session.Rules.UndoesWholeStatements
-        ? ErrorClass.IsConflict(code, statement)
-            && (code != ResultCode.ConstraintForeignKey
-                || !(session.HasOpenForeignKeys() || _authorizer.Blockers.Shadows.HasKeys))
-        : ResultCode.Primary(code) == ResultCode.Constraint;
+    private bool IsUndoneBySqlite(int code, SqliteStatement statement) =>
+        session.Rules.UndoesWholeStatements
+            ? ErrorClass.IsConflict(code, statement)
+                && (
+                    code != ResultCode.ConstraintForeignKey
+                    || !(session.HasOpenForeignKeys() || _authorizer.Blockers.Shadows.HasKeys)
+                )
+            : ResultCode.Primary(code) == ResultCode.Constraint;
 
     // Whether we, rather than SQLite, roll back this failed statement on its own.
     private bool IsUndoneAlone(int code, SqliteStatement statement, StatementTraits traits) =>
-        !IsUndoneBySqlite(code, statement)
-        && (MayFailAlone(statement, traits) || (!IsAtomic && !_inTransaction));
+        !IsUndoneBySqlite(code, statement) && (MayFailAlone(statement, traits) || (!IsAtomic && !_inTransaction));
 
     // If SQLite has rolled back a table that an FTS3 index created during a statement, the index still looks for it at
     // COMMIT (IndexMerges). We can no longer reach the index, so the batch is replayed without the statement.
@@ -37,7 +41,8 @@ internal sealed partial class EntryExecutor
         int ordinal,
         long steps,
         bool guarded,
-        bool isSaved)
+        bool isSaved
+    )
     {
         bool mayFailAlone = MayFailAlone(statement, traits);
         (int code, string message) = Refusals.Instead(failed.Code, failed.Message, _authorizer.Refusal);
@@ -108,7 +113,9 @@ internal sealed partial class EntryExecutor
         if (session.Vfs.SawFailure)
         {
             throw new SqliteException(
-                ResultCode.InputOutput, "A call to a file has failed in a statement that was ended early.");
+                ResultCode.InputOutput,
+                "A call to a file has failed in a statement that was ended early."
+            );
         }
 
         if (session.Connection.IsAutocommit)
@@ -208,8 +215,10 @@ internal sealed partial class EntryExecutor
         {
             Refuse(ResultCode.Authorization, $"{Refusals.Own}. Nothing of the request has taken effect");
         }
-        else if (_traits.HasFlag(StatementTraits.ChangesSchema)
-            && (session.FindReservedName() ?? session.FindKeyToOwnTable()) is { } why)
+        else if (
+            _traits.HasFlag(StatementTraits.ChangesSchema)
+            && (session.FindReservedName() ?? session.FindKeyToOwnTable()) is { } why
+        )
         {
             Refuse(ResultCode.Authorization, $"{why}. Nothing of the request has taken effect");
         }
@@ -249,7 +258,11 @@ internal sealed partial class EntryExecutor
     {
         _failed = true;
         _answer.WriteMismatch(
-            _item, ResultCode.Abort, Encoding.UTF8.GetBytes(Refusals.OtherRowCount(mismatch)), mismatch);
+            _item,
+            ResultCode.Abort,
+            Encoding.UTF8.GetBytes(Refusals.OtherRowCount(mismatch)),
+            mismatch
+        );
     }
 
     private void Refuse(int code, string why) => _refused = (code, why);

@@ -146,14 +146,15 @@ internal sealed partial class EntryExecutor
 
         // SQLite reports "foreign key mismatch" when it prepares the pragma.
         using SqliteStatement? pragma = session.Connection.PrepareIfValid(
-            $"PRAGMA foreign_key_check({TableShape.Quoted(table)})");
+            $"PRAGMA foreign_key_check({TableShape.Quoted(table)})"
+        );
         string? unclear = pragma is null ? session.Connection.Message : ReadRows(pragma, check =>
-        {
-            string parent = NameText.Of(check.Bytes(2));
-            parents.Add(parent);
-            string where = Missing(table, parent);
-            broken[where] = broken.GetValueOrDefault(where) + 1;
-        });
+            {
+                string parent = NameText.Of(check.Bytes(2));
+                parents.Add(parent);
+                string where = Missing(table, parent);
+                broken[where] = broken.GetValueOrDefault(where) + 1;
+            });
         if (unclear is not null)
         {
             // The foreign key references columns that are not unique, so it cannot be checked and the table cannot be
@@ -174,8 +175,11 @@ internal sealed partial class EntryExecutor
     private static string Missing(string table, string parent) =>
         $"of {table} refer to rows of {parent} that aren't there";
 
-    private static string MoreRows(long count, string where) => string.Create(
-        CultureInfo.InvariantCulture, $"{Refusals.ForeignKey}: with this request, {count} more rows {where}");
+    private static string MoreRows(long count, string where) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Refusals.ForeignKey}: with this request, {count} more rows {where}"
+        );
 
     // Reads rows for the check and charges the steps to the request. Returns SQLite's error message if it rejects the
     // statement; null on success or if the budget ran out.

@@ -10,7 +10,12 @@ internal sealed partial class EntryExecutor
     /// <exception cref="SqliteException">An error local to this node. The state is now unknown.</exception>
     internal EntryEnd RunLoaded(long stepBudget, in AppliedAt at, IReadOnlyList<SkippedStatement> skipped)
     {
-        _head = new SqlCommandHead(AllOrNothing: true, BindStrictly: false, stepBudget, SqlFormat.CommandAnswerBytesMax);
+        _head = new SqlCommandHead(
+            AllOrNothing: true,
+            BindStrictly: false,
+            stepBudget,
+            SqlFormat.CommandAnswerBytesMax
+        );
         _binder.Clear();
         return RunToEnd(default, isLoaded: true, at, skipped);
     }

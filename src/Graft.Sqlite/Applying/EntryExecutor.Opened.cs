@@ -9,29 +9,42 @@ internal sealed partial class EntryExecutor
     private long ReportedSteps => _authorizer.Rights is BytecodePermissionCheck ? 0 : _meter.Used;
 
     private (int Code, string Reason)? WhyNotRun(
-        SqliteStatement statement, StatementTraits traits, ReadOnlySpan<byte> sql)
+        SqliteStatement statement,
+        StatementTraits traits,
+        ReadOnlySpan<byte> sql
+    )
     {
         if (traits == StatementTraits.Pragma && statement.Name(0).SequenceEqual("data_version"u8))
         {
             return (ResultCode.Authorization, Refusals.Pragma("data_version"));
         }
 
-        if (traits.HasFlag(StatementTraits.ChangesSchema) && session.Rules.HasDecimals
-            && SchemaCollations.HasDecimal(sql))
+        if (
+            traits.HasFlag(StatementTraits.ChangesSchema)
+            && session.Rules.HasDecimals
+            && SchemaCollations.HasDecimal(sql)
+        )
         {
             return (ResultCode.Authorization, Refusals.DecimalInSchema);
         }
 
         // An INSERT has result columns only with RETURNING.
-        if (traits.HasFlag(StatementTraits.MarksLocale)
-            && (statement.ColumnCount > 0 || !LocaleCalls.AreColumns(sql)
-                || (session.Rules.RestrictsLocales && LocaleCalls.AreSortedWithOtherValues(sql))))
+        if (
+            traits.HasFlag(StatementTraits.MarksLocale)
+            && (
+                statement.ColumnCount > 0
+                || !LocaleCalls.AreColumns(sql)
+                || (session.Rules.RestrictsLocales && LocaleCalls.AreSortedWithOtherValues(sql))
+            )
+        )
         {
             return (ResultCode.Authorization, Refusals.Locale);
         }
 
         // For this case SQLite 3.35 returns arbitrary memory or crashes.
-        return traits.HasFlag(StatementTraits.ChangesView) && session.Measure.ReturnsRowId(sql) ? (ResultCode.Error, Refusals.ViewRowId) : null;
+        return traits.HasFlag(StatementTraits.ChangesView) && session.Measure.ReturnsRowId(sql)
+            ? (ResultCode.Error, Refusals.ViewRowId)
+            : null;
     }
 
     // SQLite's error contains the text of an unnamed CHECK constraint, or the name of an expression index
@@ -39,7 +52,8 @@ internal sealed partial class EntryExecutor
     private string WithoutCondition(int code, string message)
     {
         bool isHidden =
-            session.Rules.HidesConditions && _authorizer.Rights is BytecodePermissionCheck { WritesHidden: true }
+            session.Rules.HidesConditions
+            && _authorizer.Rights is BytecodePermissionCheck { WritesHidden: true }
             && (code == ResultCode.ConstraintCheck || message.Contains(": index '", StringComparison.Ordinal));
         return isHidden ? message.Split(':')[0] : message;
     }
@@ -56,7 +70,13 @@ internal sealed partial class EntryExecutor
 
     private int TryPrepare(ReadOnlySpan<byte> text, out SqliteStatement? statement, out int used) =>
         _gate.TryPrepare(
-            text, session.Names, (BytecodePermissionCheck?)_authorizer.Rights, isWrite: true, out statement, out used);
+            text,
+            session.Names,
+            (BytecodePermissionCheck?)_authorizer.Rights,
+            isWrite: true,
+            out statement,
+            out used
+        );
 
     private int Prepare(ReadOnlySpan<byte> text, out SqliteStatement? statement, out int used)
     {
@@ -69,8 +89,7 @@ internal sealed partial class EntryExecutor
 
         // SQLite computes a view's columns once per connection (sqlite3ViewGetColumnNames in build.c), and reports a
         // failure only to the first statement. So every node uses the outcome of the second attempt.
-        if (ResultCode.Primary(code) == ResultCode.Error && session.Rules.PreparesTwice
-            && _authorizer.Refusal is null)
+        if (ResultCode.Primary(code) == ResultCode.Error && session.Rules.PreparesTwice && _authorizer.Refusal is null)
         {
             code = TryPrepare(text, out statement, out used);
         }

@@ -14,8 +14,11 @@ internal sealed partial class EntryExecutor
     /// Whether the session's schema information is current and SQLite needs little stack to read the schema.
     /// </summary>
     internal bool HasShallowSchema =>
-        !_schemaStale && !session.SchemaChanged && session.Costs.LongestToken <= ValueBytesMax
-        && session.Costs.Count <= ObjectsMax && session.Costs.TextBytes <= SchemaBytesMax;
+        !_schemaStale
+        && !session.SchemaChanged
+        && session.Costs.LongestToken <= ValueBytesMax
+        && session.Costs.Count <= ObjectsMax
+        && session.Costs.TextBytes <= SchemaBytesMax;
 
     /// <summary>
     /// Whether a command needs little stack: it has a single, already compiled statement with no inner statements, and
@@ -50,10 +53,14 @@ internal sealed partial class EntryExecutor
         }
 
         SqlCommandCodec.ReadHead(call, out SqlItemReader items, takesRowCounts: session.Rules.ExpectsRowCounts);
-        if (items.Count != 1 || !items.ReadItem()
+        if (
+            items.Count != 1
+            || !items.ReadItem()
             || !session.Cache.TryGet(items.Sql.Span, out CachedStatement? cached)
-            || cached.Traits.HasFlag(StatementTraits.TouchesVirtual) || cached.Cost.Longest > most
-            || cached.Cost.MinValueBytes > most)
+            || cached.Traits.HasFlag(StatementTraits.TouchesVirtual)
+            || cached.Cost.Longest > most
+            || cached.Cost.MinValueBytes > most
+        )
         {
             return false;
         }

@@ -6,7 +6,13 @@ internal sealed partial class EntryExecutor
     // Returns Done or an error code, or sets over if the result became too large. Also counts the rows that the
     // statement returned, or else changed.
     private int Step(
-        SqliteStatement statement, StatementTraits traits, int level, in SqlCost cost, out bool over, out long rows)
+        SqliteStatement statement,
+        StatementTraits traits,
+        int level,
+        in SqlCost cost,
+        out bool over,
+        out long rows
+    )
     {
         int valueBytesMax = BytesOf(cost, level);
         (over, rows) = (false, 0);
@@ -29,8 +35,11 @@ internal sealed partial class EntryExecutor
             _authorizer.BeginRun(traits);
             session.Hooks.Ids?.BeginStatement();
             long lastBefore = library.LastInsertRowId(session.Connection.Handle);
-            session.Hooks.BeginSteps(traits.HasFlag(StatementTraits.TouchesVirtual)
-                ? Math.Min(left, long.MaxValue / VirtualFactor) * VirtualFactor : left);
+            session.Hooks.BeginSteps(
+                traits.HasFlag(StatementTraits.TouchesVirtual)
+                    ? Math.Min(left, long.MaxValue / VirtualFactor) * VirtualFactor
+                    : left
+            );
             LimitTriggerDepth(statement, cost.Frames, traits, valueBytesMax);
             int code = statement.Step();
             int columns = statement.ColumnCount;
@@ -43,9 +52,13 @@ internal sealed partial class EntryExecutor
             while (code == ResultCode.Row && goesOn)
             {
                 WriteRow(statement, traits, columns);
-                goesOn = !_answer.IsOverLimit
-                    && (!_calls.IsLong || !_answer.IsChunkReady
-                        || EmitChunk(statement, columns, (statement.Steps / share) << (2 * level)));
+                goesOn =
+                    !_answer.IsOverLimit
+                    && (
+                        !_calls.IsLong
+                        || !_answer.IsChunkReady
+                        || EmitChunk(statement, columns, (statement.Steps / share) << (2 * level))
+                    );
                 code = goesOn ? statement.Step() : code;
             }
 
@@ -71,11 +84,12 @@ internal sealed partial class EntryExecutor
                 return code;
             }
 
-            long affected = library.TotalChanges(session.Connection.Handle) == before ? 0
+            long affected =
+                library.TotalChanges(session.Connection.Handle) == before ? 0
                 : library.Changes(session.Connection.Handle) is var changes
                 && (changes != 0 || Counts(statement, traits))
                     ? changes
-                    : _changes;
+                : _changes;
             long lastRowId = library.LastInsertRowId(session.Connection.Handle);
             if (columns > 0)
             {

@@ -82,10 +82,17 @@ internal sealed partial class EntryExecutor
             (code, string message) = Refusals.Instead(code, session.Connection.Message, _authorizer.Refusal);
             FailOrThrow(code, message);
         }
-        else if (used != row.Sql.Length || !_authorizer.Traits.HasFlag(StatementTraits.ChangesSchema)
-            || !row.IsNamedAlike || _tableRows.Has(row))
+        else if (
+            used != row.Sql.Length
+            || !_authorizer.Traits.HasFlag(StatementTraits.ChangesSchema)
+            || !row.IsNamedAlike
+            || _tableRows.Has(row)
+        )
         {
-            Fail(ResultCode.Error, $"the row of sqlite_schema for {Encoding.UTF8.GetString(row.Name)} isn't that of a new virtual table");
+            Fail(
+                ResultCode.Error,
+                $"the row of sqlite_schema for {Encoding.UTF8.GetString(row.Name)} isn't that of a new virtual table"
+            );
         }
         else
         {
@@ -107,7 +114,10 @@ internal sealed partial class EntryExecutor
         {
             if (!row.TryAdd(session))
             {
-                Refuse(ResultCode.Error, $"there is already another table named {Encoding.UTF8.GetString(row.Name)}. Nothing of the request has taken effect");
+                Refuse(
+                    ResultCode.Error,
+                    $"there is already another table named {Encoding.UTF8.GetString(row.Name)}. Nothing of the request has taken effect"
+                );
                 return;
             }
 
@@ -124,5 +134,6 @@ internal sealed partial class EntryExecutor
         session.ReloadStatistics();
     }
 
-    private unsafe void WriteChange(long affected) => _answer.WriteChange(_item, affected, session.Connection.Library.LastInsertRowId(session.Connection.Handle));
+    private unsafe void WriteChange(long affected) =>
+        _answer.WriteChange(_item, affected, session.Connection.Library.LastInsertRowId(session.Connection.Handle));
 }

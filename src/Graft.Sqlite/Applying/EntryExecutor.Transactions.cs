@@ -69,7 +69,10 @@ internal sealed partial class EntryExecutor
         }
         else if (!_inTransaction)
         {
-            Fail(ResultCode.Error, traits.HasFlag(StatementTraits.Commits) ? Refusals.NoTransaction : Refusals.NoRollback);
+            Fail(
+                ResultCode.Error,
+                traits.HasFlag(StatementTraits.Commits) ? Refusals.NoTransaction : Refusals.NoRollback
+            );
             return;
         }
         else if (traits.HasFlag(StatementTraits.RollsBack))
@@ -127,7 +130,10 @@ internal sealed partial class EntryExecutor
     // After a change, SQLite's in-memory schema may differ from a freshly loaded one, which another node may have.
     private void FollowChanges()
     {
-        if (!Planted.StatisticsOutliveRollback && (_schemaStale || (_traits & (StatementTraits.WritesStatistics | StatementTraits.ChangesSchema)) != 0))
+        if (
+            !Planted.StatisticsOutliveRollback
+            && (_schemaStale || (_traits & (StatementTraits.WritesStatistics | StatementTraits.ChangesSchema)) != 0)
+        )
         {
             session.ReloadStatistics();
         }

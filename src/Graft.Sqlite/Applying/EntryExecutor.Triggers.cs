@@ -11,9 +11,12 @@ internal sealed partial class EntryExecutor
     private SqlCost WithFrames(SqlCost cost, in SqlCost triggers, ReadOnlySpan<byte> sql)
     {
         SqlCost both = cost.With(triggers);
-        if (!session.Rules.BoundsTriggerMemory || triggers.Words == 0
+        if (
+            !session.Rules.BoundsTriggerMemory
+            || triggers.Words == 0
             || session.TriggerGraph.FramesOf(sql, cost.Words, _authorizer.Writes, _modes.TriggersRecurse)
-                is not { } frames)
+                is not { } frames
+        )
         {
             return both;
         }
@@ -24,7 +27,11 @@ internal sealed partial class EntryExecutor
 
     // Call it after WriterHooks.BeginSteps.
     private void LimitTriggerDepth(
-        SqliteStatement statement, TriggerFrames? frames, StatementTraits traits, int valueBytes)
+        SqliteStatement statement,
+        TriggerFrames? frames,
+        StatementTraits traits,
+        int valueBytes
+    )
     {
         if (frames?.DepthFor(valueBytes) is not (< TriggerFrames.DepthMax and int depth))
         {
@@ -35,7 +42,11 @@ internal sealed partial class EntryExecutor
         if (traits.HasFlag(StatementTraits.TouchesVirtual))
         {
             session.Hooks.LimitTriggerDepth(
-                depth, statement, session.TriggerGraph, TriggerFrames.UnrestrictedWords(valueBytes));
+                depth,
+                statement,
+                session.TriggerGraph,
+                TriggerFrames.UnrestrictedWords(valueBytes)
+            );
         }
         else
         {
@@ -48,6 +59,7 @@ internal sealed partial class EntryExecutor
             ? string.Create(
                 CultureInfo.InvariantCulture,
                 $"{message}: at more than {depth} levels, these triggers could need more memory than a statement may "
-                + $"use; use shorter values, or split the work into several statements")
+                    + $"use; use shorter values, or split the work into several statements"
+            )
             : message;
 }

@@ -51,18 +51,24 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
     /// <exception cref="SqlFormatException">The command is malformed; nothing was executed.</exception>
     /// <exception cref="SqliteException">An error local to this node. The state is now unknown.</exception>
     internal EntryEnd Run(
-        ReadOnlyMemory<byte> body, in AppliedAt at, IReadOnlyList<SkippedStatement> skipped,
-        bool hasLittleStack = false)
+        ReadOnlyMemory<byte> body,
+        in AppliedAt at,
+        IReadOnlyList<SkippedStatement> skipped,
+        bool hasLittleStack = false
+    )
     {
-        _head = SqlCommandCodec.ReadHead(
-            body, out SqlItemReader items, takesRowCounts: session.Rules.ExpectsRowCounts);
+        _head = SqlCommandCodec.ReadHead(body, out SqlItemReader items, takesRowCounts: session.Rules.ExpectsRowCounts);
         items.Validate();
         return RunToEnd(items, isLoaded: false, at, skipped, hasLittleStack);
     }
 
     private EntryEnd RunToEnd(
-        SqlItemReader items, bool isLoaded, in AppliedAt at, IReadOnlyList<SkippedStatement> skipped,
-        bool hasLittleStack = false)
+        SqlItemReader items,
+        bool isLoaded,
+        in AppliedAt at,
+        IReadOnlyList<SkippedStatement> skipped,
+        bool hasLittleStack = false
+    )
     {
         _level = skipped.Count == 0 ? 0 : skipped.Max(static skip => skip.Level);
         _foreignKeys.MayBeBroken = false;
@@ -71,15 +77,19 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         do
         {
             end = RunAtLevel(items, isLoaded, at, skipped);
-        }
-        while (end is null && !hasLittleStack);
+        } while (end is null && !hasLittleStack);
         ForgetSwitches();
         return end.GetValueOrDefault();
     }
 
     // Returns null if the entry must be retried, as when a value exceeds this level's limit. The attempt is then rolled
     // back and the next level is set.
-    private EntryEnd? RunAtLevel(SqlItemReader items, bool isLoaded, in AppliedAt at, IReadOnlyList<SkippedStatement> skipped)
+    private EntryEnd? RunAtLevel(
+        SqlItemReader items,
+        bool isLoaded,
+        in AppliedAt at,
+        IReadOnlyList<SkippedStatement> skipped
+    )
     {
         Begin(at, skipped);
         if (skipped.FirstOrDefault(static skip => skip.Ordinal == SkippedStatement.Whole) is { } whole)
@@ -203,8 +213,10 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
     {
         // Outside an interactive transaction, recompile a statement that calls graft_id so that the authorizer rejects
         // it.
-        if (session.Cache.TryGet(sql, out CachedStatement? cached)
-            && (_calls.AreOpen || !cached.Traits.HasFlag(StatementTraits.AsksForIds)))
+        if (
+            session.Cache.TryGet(sql, out CachedStatement? cached)
+            && (_calls.AreOpen || !cached.Traits.HasFlag(StatementTraits.AsksForIds))
+        )
         {
             // Charge the compile cost even on a cache hit, because another node may have to compile it.
             if (PayFor(cached.Cost))
@@ -262,7 +274,12 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             }
 
             SuspendKeysIfRebuilding(sql[at..]);
-            _authorizer.BeginPrepare(session.Costs, _meter.Left, session.Measure.Altered(sql[at..]), session.HasOpenForeignKeys());
+            _authorizer.BeginPrepare(
+                session.Costs,
+                _meter.Left,
+                session.Measure.Altered(sql[at..]),
+                session.HasOpenForeignKeys()
+            );
             int code = Prepare(text[at..], out SqliteStatement? statement, out int used);
             _authorizer.IsTrusted = true;
             StatementTraits traits = _authorizer.Traits;
@@ -313,8 +330,11 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
 
             // A pragma takes effect when prepared, so it must be prepared every time. Savepoints are not allowed in
             // every context.
-            const StatementTraits Unkept = StatementTraits.Pragma | StatementTraits.ChangesSchema
-                | StatementTraits.Savepoint | StatementTraits.RollsBackTo;
+            const StatementTraits Unkept =
+                StatementTraits.Pragma
+                | StatementTraits.ChangesSchema
+                | StatementTraits.Savepoint
+                | StatementTraits.RollsBackTo;
             bool keep = isOnly && sql.Length <= FixedSettings.KeptSqlBytesMax && (traits & Unkept) == 0;
             cost = WithLongTokens(cost, isCached: keep && !session.Cache.IsPaused);
             try
@@ -342,7 +362,12 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
     }
 
     private void RunTimed(
-        ReadOnlySpan<byte> sql, SqliteStatement statement, StatementTraits traits, in SqlCost cost, bool standsAlone)
+        ReadOnlySpan<byte> sql,
+        SqliteStatement statement,
+        StatementTraits traits,
+        in SqlCost cost,
+        bool standsAlone
+    )
     {
         long began = session.Hooks.Times?.Now ?? 0;
         try
@@ -429,7 +454,8 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
 
         // The defer_foreign_keys pragma is the only statement that gets no transaction of its own, so that it applies
         // to the next statement.
-        bool guarded = !IsAtomic && !_inTransaction && !standsAlone && !traits.HasFlag(StatementTraits.DefersForeignKeys);
+        bool guarded =
+            !IsAtomic && !_inTransaction && !standsAlone && !traits.HasFlag(StatementTraits.DefersForeignKeys);
         bool isSaved = ordinal >= _modes.SavesFrom && MayFailAlone(statement, traits);
         if (guarded || isSaved)
         {
@@ -457,7 +483,9 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         _changes = !isShown || session.Changes != 0 || Counts(statement, traits) ? session.Changes : _changes;
 
         // An FTS3 index creates a table on its first merge command. Nodes that start afterwards see that table.
-        _schemaStale |= traits.HasFlag(StatementTraits.ChangesSchema) || (session.Rules.JudgesOpenedTables && _authorizer.Traits.HasFlag(StatementTraits.ChangesSchema));
+        _schemaStale |=
+            traits.HasFlag(StatementTraits.ChangesSchema)
+            || (session.Rules.JudgesOpenedTables && _authorizer.Traits.HasFlag(StatementTraits.ChangesSchema));
         session.SchemaChanged |= _schemaStale;
         session.Hooks.Pieces.HasNewIndex |= (traits & NewIndex) == NewIndex;
         if (session.Hooks.SawLastRowId)
@@ -476,7 +504,8 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             EndRefused(
                 statement,
                 ResultCode.TooBig,
-                _calls.IsOutOfSpace ? Refusals.NoRoomForAnswer : Refusals.TooLong(_head.AnswerBytesMax));
+                _calls.IsOutOfSpace ? Refusals.NoRoomForAnswer : Refusals.TooLong(_head.AnswerBytesMax)
+            );
         }
         else if (session.Hooks.WasInterrupted || session.Functions.IsOverBudget || _meter.IsSpent)
         {
@@ -508,8 +537,10 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
     }
 
     // Whether the statement sets changes(). Other statements leave it unchanged.
-    private static bool Counts(SqliteStatement statement, StatementTraits traits) => !statement.IsReadOnly
-        && (traits & (StatementTraits.ChangesRows | StatementTraits.ChangesSchema | StatementTraits.Analyzes)) == StatementTraits.ChangesRows;
+    private static bool Counts(SqliteStatement statement, StatementTraits traits) =>
+        !statement.IsReadOnly
+        && (traits & (StatementTraits.ChangesRows | StatementTraits.ChangesSchema | StatementTraits.Analyzes))
+            == StatementTraits.ChangesRows;
 
     // A virtual table's inner statements, which a savepoint can trigger, also affect changes().
     private bool ShowChanges()

@@ -12,8 +12,10 @@ internal readonly record struct ForeignKeyViolation(ulong Key, ulong Value)
     private const ulong Prime = 1099511628211;
 
     /// <summary>Orders by key, then by value.</summary>
-    internal static IComparer<ForeignKeyViolation> Order { get; } = Comparer<ForeignKeyViolation>.Create(
-        static (one, other) => (one.Key, one.Value).CompareTo((other.Key, other.Value)));
+    internal static IComparer<ForeignKeyViolation> Order { get; } =
+        Comparer<ForeignKeyViolation>.Create(
+            static (one, other) => (one.Key, one.Value).CompareTo((other.Key, other.Value))
+        );
 
     /// <summary>Computes the key of a result row whose leading columns are the primary key.</summary>
     internal static ulong KeyOf(string columns, SqliteStatement row, int count) =>

@@ -14,7 +14,8 @@ internal sealed class OpenDatabase : IDisposable
         ReaderPool readers,
         ForkStore forks,
         ExpensiveStatementCache costly,
-        CorruptionCheck damage)
+        CorruptionCheck damage
+    )
     {
         (Session, Readers, Forks, Loads) = (session, readers, forks, loads);
         Foreseen = session.Rules.ReadsAsSqlite ? null : new CompileCostPrecheck();

@@ -25,8 +25,7 @@ internal static class RebuildStatements
         {
             Take(ref sql);
             next = Take(ref sql);
-        }
-        while (next.SequenceEqual("."u8));
+        } while (next.SequenceEqual("."u8));
         return OwnNames.Is(next, "RENAME"u8) && OwnNames.Is(Take(ref sql), "TO"u8);
     }
 
@@ -37,8 +36,7 @@ internal static class RebuildStatements
         do
         {
             token = Take(ref sql);
-        }
-        while (token.SequenceEqual(";"u8));
+        } while (token.SequenceEqual(";"u8));
         return token;
     }
 

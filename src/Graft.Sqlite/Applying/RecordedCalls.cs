@@ -15,7 +15,12 @@ internal static class RecordedCalls
     /// <returns>The outcome; never <see cref="CallEnd.Rises"/>.</returns>
     /// <exception cref="SqliteException">An error local to this node.</exception>
     internal static CallEnd Run(
-        EntryExecutor executor, in TransactionHead head, IReadOnlyList<TransactionCall> calls, bool isAgain, out int at)
+        EntryExecutor executor,
+        in TransactionHead head,
+        IReadOnlyList<TransactionCall> calls,
+        bool isAgain,
+        out int at
+    )
     {
         while (true)
         {
@@ -24,8 +29,11 @@ internal static class RecordedCalls
             for (at = 0; at < calls.Count; at++)
             {
                 end = executor.RunCall(calls[at]);
-                if (end == CallEnd.Done && calls[at].Digest is { } before
-                    && (executor.TakenTable is not null || (before != executor.AnswerDigest && !Planted.AnswerUnseen)))
+                if (
+                    end == CallEnd.Done
+                    && calls[at].Digest is { } before
+                    && (executor.TakenTable is not null || (before != executor.AnswerDigest && !Planted.AnswerUnseen))
+                )
                 {
                     end = CallEnd.Differs;
                 }

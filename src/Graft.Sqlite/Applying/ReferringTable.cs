@@ -6,7 +6,11 @@ namespace Graft.Sqlite;
 /// <param name="KeyColumns">The number of those columns.</param>
 /// <param name="References">The table's foreign keys.</param>
 internal sealed record ReferringTable(
-    string Name, string Keys, int KeyColumns, IReadOnlyList<ReferringTable.Reference> References)
+    string Name,
+    string Keys,
+    int KeyColumns,
+    IReadOnlyList<ReferringTable.Reference> References
+)
 {
     /// <summary>Reads a table's foreign keys from the schema.</summary>
     /// <param name="connection">The connection to read from.</param>
@@ -14,7 +18,8 @@ internal sealed record ReferringTable(
     internal static ReferringTable Read(SqliteConnection connection, string name)
     {
         List<string> key = PrimaryKeyOf(connection, name);
-        string[] columns = key.Count > 0 ? [.. key.Select(TableShape.Quoted)]
+        string[] columns =
+            key.Count > 0 ? [.. key.Select(TableShape.Quoted)]
             : TableShape.RowIdOf(connection, name) is { } rowId ? [rowId]
             : ["NULL"];
         string keys = string.Join(", ", columns.Select(static column => column == "NULL" ? column : $"c.{column}"));
@@ -22,7 +27,8 @@ internal sealed record ReferringTable(
 
         var references = new List<Reference>();
         using SqliteStatement list = connection.Prepare(
-            $"SELECT id, \"table\", \"from\", \"to\" FROM pragma_foreign_key_list({Literal(name)}) ORDER BY id, seq");
+            $"SELECT id, \"table\", \"from\", \"to\" FROM pragma_foreign_key_list({Literal(name)}) ORDER BY id, seq"
+        );
         var parts = new List<(long Id, string Parent, string From, string? To)>();
         while (list.StepOrThrow())
         {
@@ -37,11 +43,14 @@ internal sealed record ReferringTable(
             string[] own = [.. pairs.Select(static pair => $"c.{TableShape.Quoted(pair.From)}")];
             string isSet = string.Join(" AND ", own.Select(static column => $"{column} IS NOT NULL"));
             string where = isSet + Missing(connection, parent, pairs, own);
-            references.Add(new Reference(
-                parent,
-                string.Join(',', pairs.Select(static pair => NameText.Fold(pair.From))),
-                $"SELECT {keys}, {string.Join(", ", own)} {from} WHERE {where}",
-                own.Length));
+            references.Add(
+                new Reference(
+                    parent,
+                    string.Join(',', pairs.Select(static pair => NameText.Fold(pair.From))),
+                    $"SELECT {keys}, {string.Join(", ", own)} {from} WHERE {where}",
+                    own.Length
+                )
+            );
         }
 
         return new ReferringTable(name, $"SELECT {keys} {from}", columns.Length, references);
@@ -53,7 +62,8 @@ internal sealed record ReferringTable(
         SqliteConnection connection,
         string parent,
         (long Id, string Parent, string From, string? To)[] pairs,
-        string[] own)
+        string[] own
+    )
     {
         if (connection.Scalar($"SELECT 1 FROM pragma_table_info({Literal(parent)})") is null)
         {
@@ -68,8 +78,8 @@ internal sealed record ReferringTable(
             + $" WHERE {string.Join(" AND ", same)})";
     }
 
-    private static List<string> PrimaryKeyOf(SqliteConnection connection, string table) => TableShape.Column(
-        connection, $"SELECT name FROM pragma_table_info({Literal(table)}) WHERE pk>0 ORDER BY pk");
+    private static List<string> PrimaryKeyOf(SqliteConnection connection, string table) =>
+        TableShape.Column(connection, $"SELECT name FROM pragma_table_info({Literal(table)}) WHERE pk>0 ORDER BY pk");
 
     private static string Text(SqliteStatement row, int column) => NameText.Of(row.Bytes(column));
 

@@ -37,11 +37,17 @@ internal sealed class TransactionReplay(EntryExecutor executor, GeneratedIds ids
         // The empty call at the end checks whether the transaction can be committed.
         executor.Skip(skipped);
         CallEnd end = RecordedCalls.Run(
-            executor, head, [.. calls, new TransactionCall(default)], isAgain: false, out int last);
+            executor,
+            head,
+            [.. calls, new TransactionCall(default)],
+            isAgain: false,
+            out int last
+        );
 
         // On the originating node, every result was within the size limit and nothing prevented the commit. So either
         // failure is a conflict.
-        bool isConflict = end is CallEnd.Lost or CallEnd.Differs
+        bool isConflict =
+            end is CallEnd.Lost or CallEnd.Differs
             || (end == CallEnd.Refused && executor.HasLongAnswer)
             || (end == CallEnd.Done && executor.HasFailed);
         string conflict = isConflict ? Refusals.Conflict(Math.Min(last, calls.Length), calls.Length) : "";
@@ -59,7 +65,9 @@ internal sealed class TransactionReplay(EntryExecutor executor, GeneratedIds ids
                 return new EntryEnd(executor.TakeRefusal(), null);
             default:
                 return new EntryEnd(
-                    isConflict ? executor.UndoCalls(ResultCode.BusySnapshot, conflict) : executor.KeepCalls(), null);
+                    isConflict ? executor.UndoCalls(ResultCode.BusySnapshot, conflict) : executor.KeepCalls(),
+                    null
+                );
         }
     }
 
@@ -70,13 +78,17 @@ internal sealed class TransactionReplay(EntryExecutor executor, GeneratedIds ids
             double minutes = AgeMax.TotalMinutes;
             return Whole(
                 ResultCode.BusySnapshot,
-                $"conflict: the transaction began more than {minutes} minutes ago.{Refusals.RunAgain}");
+                $"conflict: the transaction began more than {minutes} minutes ago.{Refusals.RunAgain}"
+            );
         }
 
         double seconds = Math.Round((began - now).TotalSeconds);
-        return began - now <= AheadMax ? null : Whole(
-            ResultCode.Error,
-            $"the clock of the node where the transaction began is {seconds} seconds ahead. Correct it, and try again");
+        return began - now <= AheadMax
+            ? null
+            : Whole(
+                ResultCode.Error,
+                $"the clock of the node where the transaction began is {seconds} seconds ahead. Correct it, and try again"
+            );
     }
 
     private static SkippedStatement Whole(int code, FormattableString why) =>

@@ -208,9 +208,10 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
 
         // On a retry, earlier calls must produce the results that the client already saw. Otherwise the transaction
         // cannot continue.
-        ReadOnlyMemory<byte> answer = end == CallEnd.Differs
-            ? _executor.UndoCalls(ResultCode.BusySnapshot, Refusals.Conflict(at, _calls.Count))
-            : _executor.TakeAnswer();
+        ReadOnlyMemory<byte> answer =
+            end == CallEnd.Differs
+                ? _executor.UndoCalls(ResultCode.BusySnapshot, Refusals.Conflict(at, _calls.Count))
+                : _executor.TakeAnswer();
         RollBack();
         return answer;
     }

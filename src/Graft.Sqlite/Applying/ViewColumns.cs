@@ -23,7 +23,8 @@ internal static class ViewColumns
                 Encoding.UTF8.GetBytes($"PRAGMA main.table_info({TableShape.Quoted(view)})"),
                 keep: false,
                 out SqliteStatement? asked,
-                out _);
+                out _
+            );
             asked?.Dispose();
         }
     }

@@ -18,7 +18,32 @@ internal sealed record VirtualTableRow(byte[] Name, byte[] Sql, int Length)
     // Null marks a variable token. The third token is the table.
     private static readonly string?[] Words =
     [
-        "INSERT", "INTO", null, "(", "type", ",", "name", ",", "tbl_name", ",", "rootpage", ",", "sql", ")", "VALUES", "(", "'table'", ",", null, ",", null, ",", "0", ",", null, ")",
+        "INSERT",
+        "INTO",
+        null,
+        "(",
+        "type",
+        ",",
+        "name",
+        ",",
+        "tbl_name",
+        ",",
+        "rootpage",
+        ",",
+        "sql",
+        ")",
+        "VALUES",
+        "(",
+        "'table'",
+        ",",
+        null,
+        ",",
+        null,
+        ",",
+        "0",
+        ",",
+        null,
+        ")",
     ];
 
     /// <summary>
@@ -35,7 +60,9 @@ internal sealed record VirtualTableRow(byte[] Name, byte[] Sql, int Length)
         {
             var tokens = new SqlTokens();
             tokens.Read(Sql);
-            return OwnNames.BeginsWith(Sql, "CREATE VIRTUAL TABLE "u8) && tokens.Is(Sql, 4, "USING"u8) && Unquoted(Sql, tokens[3]).AsSpan().SequenceEqual(Name);
+            return OwnNames.BeginsWith(Sql, "CREATE VIRTUAL TABLE "u8)
+                && tokens.Is(Sql, 4, "USING"u8)
+                && Unquoted(Sql, tokens[3]).AsSpan().SequenceEqual(Name);
         }
     }
 
@@ -59,7 +86,9 @@ internal sealed record VirtualTableRow(byte[] Name, byte[] Sql, int Length)
         }
 
         byte[] name = Unquoted(sql, tokens[18]);
-        return sql[tokens[24].Start] == (byte)'\'' && Unquoted(sql, tokens[20]).AsSpan().SequenceEqual(name) ? new VirtualTableRow(name, Unquoted(sql, tokens[24]), tokens.Length) : null;
+        return sql[tokens[24].Start] == (byte)'\'' && Unquoted(sql, tokens[20]).AsSpan().SequenceEqual(name)
+            ? new VirtualTableRow(name, Unquoted(sql, tokens[24]), tokens.Length)
+            : null;
     }
 
     /// <summary>Inserts the row. SQLite sees the table after it reloads the schema.</summary>
@@ -82,7 +111,9 @@ internal sealed record VirtualTableRow(byte[] Name, byte[] Sql, int Length)
         library.Configure(connection.Handle, ConfigureWritableSchema, 1);
         try
         {
-            using SqliteStatement add = connection.Prepare("INSERT INTO sqlite_master(type, name, tbl_name, rootpage, sql) VALUES ('table', ?1, ?1, 0, ?2)");
+            using SqliteStatement add = connection.Prepare(
+                "INSERT INTO sqlite_master(type, name, tbl_name, rootpage, sql) VALUES ('table', ?1, ?1, 0, ?2)"
+            );
             add.BindText(1, Name);
             add.BindText(2, Sql);
             add.Run();
@@ -123,8 +154,12 @@ internal sealed record VirtualTableRow(byte[] Name, byte[] Sql, int Length)
     // An embedded quote is escaped by doubling.
     private static byte[] Unquoted(ReadOnlySpan<byte> sql, in SqlToken token)
     {
-        string quote = sql[token.Start] is (byte)'\'' or (byte)'"' or (byte)'`' ? ((char)sql[token.Start]).ToString() : "";
+        string quote = sql[token.Start] is (byte)'\'' or (byte)'"' or (byte)'`'
+            ? ((char)sql[token.Start]).ToString()
+            : "";
         string name = Encoding.Latin1.GetString(SqlTokens.Name(sql, token));
-        return Encoding.Latin1.GetBytes(quote.Length == 0 ? name : name.Replace(quote + quote, quote, StringComparison.Ordinal));
+        return Encoding.Latin1.GetBytes(
+            quote.Length == 0 ? name : name.Replace(quote + quote, quote, StringComparison.Ordinal)
+        );
     }
 }

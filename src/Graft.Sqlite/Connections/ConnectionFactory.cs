@@ -72,27 +72,35 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     public void Dispose() => Closed();
 
     /// <summary>Opens a database for writing, creating it if it does not exist.</summary>
-    internal SqliteConnection OpenWriter(string path) => Open(path, OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, Writer, string.Empty);
+    internal SqliteConnection OpenWriter(string path) =>
+        Open(path, OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, Writer, string.Empty);
 
     /// <summary>
     /// Opens a database for queries. The file is opened read-write because a read-only connection cannot recover a WAL.
     /// </summary>
     internal SqliteConnection OpenReader(string path)
     {
-        SqliteConnection connection = Open(path, OpenFlags.ReadWrite | OpenFlags.NoMutex, _readers, "PRAGMA query_only=ON;");
+        SqliteConnection connection = Open(
+            path,
+            OpenFlags.ReadWrite | OpenFlags.NoMutex,
+            _readers,
+            "PRAGMA query_only=ON;"
+        );
         SetLimit(connection, FixedSettings.PatternLimit, FixedSettings.QueryPatternBytesMax);
         connection.IsQueryOnly = true;
         return connection;
     }
 
     /// <summary>Opens the target file of a copy, without any of the database settings.</summary>
-    internal SqliteConnection OpenCopy(string path) => Open(path, OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, _readers);
+    internal SqliteConnection OpenCopy(string path) =>
+        Open(path, OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, _readers);
 
     /// <summary>
     /// Opens the target file of a copy that a log entry requires. The writer waits for this copy, so on a full disk it
     /// waits for space as the writer does.
     /// </summary>
-    internal SqliteConnection OpenSuccessor(string path) => Open(path, OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, Writer);
+    internal SqliteConnection OpenSuccessor(string path) =>
+        Open(path, OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, Writer);
 
     /// <summary>Opens a database to find out which engine wrote it. Its WAL is left untouched.</summary>
     internal SqliteConnection OpenToInspect(string path)
@@ -179,7 +187,11 @@ internal sealed unsafe class ConnectionFactory : IDisposable
             connection.Execute(FixedSettings.PragmasFor(_library));
             connection.Execute(_engine.ForeignKeys ? "PRAGMA foreign_keys=ON;" : "PRAGMA foreign_keys=OFF;");
             connection.Execute("PRAGMA wal_autocheckpoint=0;");
-            _library.Configure(connection.Handle, ConfigureTrustedSchema, Rules.TrustsSchema && SchemaFunctions.AreKnown(_library) ? 1 : 0);
+            _library.Configure(
+                connection.Handle,
+                ConfigureTrustedSchema,
+                Rules.TrustsSchema && SchemaFunctions.AreKnown(_library) ? 1 : 0
+            );
             _library.Configure(connection.Handle, ConfigureDefensive, 1);
             if (Rules.HasOwnSubstring)
             {
@@ -196,5 +208,6 @@ internal sealed unsafe class ConnectionFactory : IDisposable
         }
     }
 
-    private void SetLimit(SqliteConnection connection, int limit, int value) => _library.Limit(connection.Handle, limit, value);
+    private void SetLimit(SqliteConnection connection, int limit, int value) =>
+        _library.Limit(connection.Handle, limit, value);
 }

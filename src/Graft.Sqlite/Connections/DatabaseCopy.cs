@@ -32,14 +32,18 @@ internal static class DatabaseCopy
         int code;
         do
         {
-            code = cancellation.IsCancellationRequested ? ResultCode.Interrupt : library.BackupStep(backup, PagesPerStep);
-        }
-        while (code == ResultCode.Ok);
+            code = cancellation.IsCancellationRequested
+                ? ResultCode.Interrupt
+                : library.BackupStep(backup, PagesPerStep);
+        } while (code == ResultCode.Ok);
         library.BackupFinish(backup);
         cancellation.ThrowIfCancellationRequested();
         if (code != ResultCode.Done)
         {
-            throw new SqliteException(code, $"The database couldn't be copied: {SqliteLibrary.Text(library.ErrorText(code))}.");
+            throw new SqliteException(
+                code,
+                $"The database couldn't be copied: {SqliteLibrary.Text(library.ErrorText(code))}."
+            );
         }
     }
 }

@@ -32,8 +32,8 @@ internal sealed class FtsSegmentLossDetector
     /// <summary>Records an insert into any table.</summary>
     internal void RecordInsert(ReadOnlySpan<byte> table, long rowId)
     {
-        bool isPiece = table.EndsWith(Segments) || table.EndsWith(Directory)
-            || (table.EndsWith(Data) && rowId > DescriptionMax);
+        bool isPiece =
+            table.EndsWith(Segments) || table.EndsWith(Directory) || (table.EndsWith(Data) && rowId > DescriptionMax);
         if (!isPiece)
         {
             return;
@@ -53,8 +53,11 @@ internal sealed class FtsSegmentLossDetector
         foreach ((string table, (long first, long last)) in _written)
         {
             int end = table.LastIndexOf('_');
-            if (authorizer.MayBeShadow(table) && isVirtual(table[..end])
-                && HasLost(connection, table[..end], table[end..], first, last))
+            if (
+                authorizer.MayBeShadow(table)
+                && isVirtual(table[..end])
+                && HasLost(connection, table[..end], table[end..], first, last)
+            )
             {
                 return true;
             }

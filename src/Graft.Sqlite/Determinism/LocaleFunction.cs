@@ -34,7 +34,16 @@ internal sealed unsafe class LocaleFunction : IDisposable
         fixed (byte* name = "fts5_locale\0"u8)
         {
             int code = _library.CreateFunctionV2(
-                connection.Handle, name, 2, Flags, GCHandle.ToIntPtr(_self), &Call, 0, 0, 0);
+                connection.Handle,
+                name,
+                2,
+                Flags,
+                GCHandle.ToIntPtr(_self),
+                &Call,
+                0,
+                0,
+                0
+            );
             if (code != ResultCode.Ok)
             {
                 _self.Free();

@@ -19,7 +19,8 @@ internal sealed class Engine(SqliteLibrary library, bool foreignKeys, SqlRules r
     /// Whether this engine can take over the other's file in place, because it differs only in having newer rules. The
     /// same library shares the same file locks, and every rule set accepts any database produced by earlier sets.
     /// </summary>
-    internal bool OnlyHasNewerRulesThan(Engine other) => Library == other.Library && ForeignKeys == other.ForeignKeys && Rules.Number > other.Rules.Number;
+    internal bool OnlyHasNewerRulesThan(Engine other) =>
+        Library == other.Library && ForeignKeys == other.ForeignKeys && Rules.Number > other.Rules.Number;
 
     /// <summary>The fingerprint by which nodes identify this engine.</summary>
     internal Fingerprint Fingerprint { get; } = FingerprintProbe.Of(library, foreignKeys, rules);

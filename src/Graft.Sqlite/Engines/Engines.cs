@@ -15,7 +15,10 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
     private const string UnfinishedSuffix = ".tmp";
 
     // All combinations of settings that form an engine with a given library.
-    private static readonly (bool ForeignKeys, SqlRules Rules)[] Settings = [.. SqlRules.All.Reverse().SelectMany(static rules => new[] { (true, rules), (false, rules) })];
+    private static readonly (bool ForeignKeys, SqlRules Rules)[] Settings =
+    [
+        .. SqlRules.All.Reverse().SelectMany(static rules => new[] { (true, rules), (false, rules) }),
+    ];
 
     private volatile Engine _own = own;
 
@@ -94,8 +97,12 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
         // Usually it is the file with this name. But a library is saved under the fingerprint that the node was started
         // with, and may have run with older rules until the next release.
         string named = PathOf(fingerprint);
-        return Directory.GetFiles(directory, $"*{Suffix}").OrderBy(path => path != named).ThenBy(static path => path, StringComparer.Ordinal)
-            .Select(path => Kept(path, fingerprint)).FirstOrDefault(static engine => engine is not null);
+        return Directory
+            .GetFiles(directory, $"*{Suffix}")
+            .OrderBy(path => path != named)
+            .ThenBy(static path => path, StringComparer.Ordinal)
+            .Select(path => Kept(path, fingerprint))
+            .FirstOrDefault(static engine => engine is not null);
     }
 
     private static Engine? Kept(string path, string fingerprint)
@@ -112,7 +119,9 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
     }
 
     private static Engine? Of(SqliteLibrary library, string fingerprint) =>
-        Settings.Select(setting => new Engine(library, setting.ForeignKeys, setting.Rules)).FirstOrDefault(engine => engine.Fingerprint.Value == fingerprint);
+        Settings
+            .Select(setting => new Engine(library, setting.ForeignKeys, setting.Rules))
+            .FirstOrDefault(engine => engine.Fingerprint.Value == fingerprint);
 
     private string PathOf(string fingerprint) => Path.Combine(directory!, fingerprint + Suffix);
 }

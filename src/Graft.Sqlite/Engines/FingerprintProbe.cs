@@ -10,8 +10,7 @@ internal static class FingerprintProbe
 {
     // Conversions between REAL and text depend on the processor's long double, and functions on the system's math
     // library.
-    private const string Probe =
-        """
+    private const string Probe = """
         WITH RECURSIVE n(i) AS (SELECT -40 UNION ALL SELECT i + 1 FROM n WHERE i < 40),
           v(x) AS (SELECT 1.1 * i * i * i / 7.0 FROM n UNION ALL SELECT 3.0e-5 * i / 11.0 FROM n
             UNION ALL SELECT 9.87654321e15 * i FROM n)
@@ -36,13 +35,20 @@ internal static class FingerprintProbe
         text.Append(library.SourceId).Append('\n');
         text.AppendJoin('\n', library.CompileOptions).Append('\n');
         text.Append(FixedSettings.Pragmas).Append('\n');
-        IEnumerable<string> limits = FixedSettings.LimitsOf(rules)
+        IEnumerable<string> limits = FixedSettings
+            .LimitsOf(rules)
             .Select(static limit => string.Create(CultureInfo.InvariantCulture, $"{limit.Limit}={limit.Value}"));
         text.AppendJoin('\n', limits).Append('\n');
         text.Append(rules.NameFor(library)).Append('\n');
         text.Append(foreignKeys ? "foreign keys\n" : "no foreign keys\n");
-        using (SqliteConnection memory = SqliteConnection.Open(
-            library, ":memory:", OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, vfs: null))
+        using (
+            SqliteConnection memory = SqliteConnection.Open(
+                library,
+                ":memory:",
+                OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex,
+                vfs: null
+            )
+        )
         {
             text.Append(memory.Scalar(Probe));
         }
@@ -52,6 +58,7 @@ internal static class FingerprintProbe
         string keys = foreignKeys ? Fingerprint.KeysEnforced : Fingerprint.KeysNotEnforced;
         return new Fingerprint(
             Convert.ToHexStringLower(hash.AsSpan(0, hash.Length / 2)),
-            $"SQLite {library.Version}{set}, {keys}, fingerprint {Convert.ToHexStringLower(hash.AsSpan(0, 4))}");
+            $"SQLite {library.Version}{set}, {keys}, fingerprint {Convert.ToHexStringLower(hash.AsSpan(0, 4))}"
+        );
     }
 }

@@ -66,17 +66,17 @@ internal static class FixedSettings
     /// SQLite's limits, keyed by SQLite's identifiers. A library with a lower compile-time limit uses that instead.
     /// </summary>
     internal static (int Limit, int Value)[] LimitsOf(SqlRules rules) =>
-    [
-        (0, ValueBytesMax),
-        (1, rules.SqlBytesMax),
-        (2, ColumnsMax),
-        (3, 1_000),
-        (4, 500),
-        (6, rules.FunctionArgumentsMax),
-        (7, 1),
-        (PatternLimit, 50_000),
-        (9, 32_766),
-        (TriggerDepthLimit, 1_000),
-        (11, 0),
-    ];
+        [
+            (0, ValueBytesMax),
+            (1, rules.SqlBytesMax),
+            (2, ColumnsMax),
+            (3, 1_000),
+            (4, 500),
+            (6, rules.FunctionArgumentsMax),
+            (7, 1),
+            (PatternLimit, 50_000),
+            (9, 32_766),
+            (TriggerDepthLimit, 1_000),
+            (11, 0),
+        ];
 }

@@ -22,7 +22,12 @@ internal sealed record SqlRules
     private const string LabelPrefix = "SQL rules ";
 
     /// <summary>The rule set of the first release.</summary>
-    internal static readonly SqlRules First = new() { Number = 1, ReleasedAs = "costs 3", ReleasedForNewer = ", newer 1" };
+    internal static readonly SqlRules First = new()
+    {
+        Number = 1,
+        ReleasedAs = "costs 3",
+        ReleasedForNewer = ", newer 1",
+    };
 
     /// <summary>The rule set of the second release.</summary>
     internal static readonly SqlRules Second = new()
@@ -30,7 +35,8 @@ internal sealed record SqlRules
         Number = 2,
 
         // The set had no name in that release, so its nodes identify it by the list of all its properties.
-        ReleasedAs = "SqlRules { Number = 2, AddsVirtualTables = True, AgreesOnTimeZone = True, "
+        ReleasedAs =
+            "SqlRules { Number = 2, AddsVirtualTables = True, AgreesOnTimeZone = True, "
             + "DropsStatistics = True, ExpectsRowCounts = True, FunctionArgumentsMax = 1000, "
             + "HasDecimals = True, HasLocalTime = True, HidesOwnTables = True, JudgesOpenedTables = True, "
             + "KeepsRowIds = True, LeavesOutStatistics = True, LeavesUnopenedIndexes = True, "
@@ -67,7 +73,8 @@ internal sealed record SqlRules
         Number = 3,
 
         // The list of its properties, by which pre-release builds identify it.
-        ReleasedAs = "SqlRules { Number = 3, AddsVirtualTables = True, AgreesOnTimeZone = True, "
+        ReleasedAs =
+            "SqlRules { Number = 3, AddsVirtualTables = True, AgreesOnTimeZone = True, "
             + "ChecksLongTexts = True, ComparesBrokenRows = True, ComparesIndexes = True, "
             + "ComparesInsertedColumns = True, ChecksAddedColumns = True, BoundsCollectedTexts = True, "
             + "DropsStatistics = True, ExpectsRowCounts = True, FollowsClock = True, FunctionArgumentsMax = 1000, "
@@ -474,7 +481,9 @@ internal sealed record SqlRules
     internal SqlCommandKind LastCommand =>
         DropsWithoutCascade ? SqlCommandKind.DropTableCascade
         : TakesTransactions ? SqlCommandKind.Transaction
-        : AgreesOnTimeZone ? SqlCommandKind.TimeZone : TakesParts ? SqlCommandKind.PartsEnd : SqlCommandKind.LoadRun;
+        : AgreesOnTimeZone ? SqlCommandKind.TimeZone
+        : TakesParts ? SqlCommandKind.PartsEnd
+        : SqlCommandKind.LoadRun;
 
     /// <summary>The name by which nodes identify the set once it is released; null until then.</summary>
     internal string? ReleasedAs { get; init; }
@@ -495,12 +504,20 @@ internal sealed record SqlRules
         int label = description.IndexOf(LabelPrefix, StringComparison.Ordinal);
         ReadOnlySpan<char> digits = label < 0 ? "" : description.AsSpan(label + LabelPrefix.Length);
         int end = digits.IndexOfAnyExceptInRange('0', '9');
-        return int.TryParse(end < 0 ? digits : digits[..end], NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : First.Number;
+        return int.TryParse(
+            end < 0 ? digits : digits[..end],
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out int number
+        )
+            ? number
+            : First.Number;
     }
 
     /// <summary>
     /// Returns the name by which nodes identify the set. For an unreleased set this lists all its properties, so that a
     /// build with different rules is detected.
     /// </summary>
-    internal string NameFor(SqliteLibrary library) => ReleasedAs is null ? ToString() : ReleasedAs + (library.HasNewerFunctions ? ReleasedForNewer : "");
+    internal string NameFor(SqliteLibrary library) =>
+        ReleasedAs is null ? ToString() : ReleasedAs + (library.HasNewerFunctions ? ReleasedForNewer : "");
 }

@@ -18,19 +18,29 @@ internal sealed record DumpedTable(string Name, string Sql, VirtualTable? Virtua
             """
             SELECT name, sql FROM sqlite_master
             WHERE type='table' AND name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name NOT LIKE '\_graft\_%' ESCAPE '\' ORDER BY rowid
-            """);
+            """
+        );
         while (read.StepOrThrow())
         {
             string sql = RawText.Of(read, 1);
             tables.Add(new DumpedTable(RawText.Of(read, 0), sql, VirtualTable.Read(sql)));
         }
 
-        Dictionary<string, VirtualTable> all = tables.Where(static table => table.Virtual is not null).ToDictionary(static table => RawText.Key(table.Name), static table => table.Virtual!, StringComparer.Ordinal);
+        Dictionary<string, VirtualTable> all = tables
+            .Where(static table => table.Virtual is not null)
+            .ToDictionary(
+                static table => RawText.Key(table.Name),
+                static table => table.Virtual!,
+                StringComparer.Ordinal
+            );
         tables.RemoveAll(table =>
         {
             string name = RawText.Key(table.Name);
             int end = name.LastIndexOf('_');
-            return table.Virtual is null && end > 0 && all.TryGetValue(name[..end], out VirtualTable? of) && of.HasShadowTable(name[(end + 1)..], table.Sql);
+            return table.Virtual is null
+                && end > 0
+                && all.TryGetValue(name[..end], out VirtualTable? of)
+                && of.HasShadowTable(name[(end + 1)..], table.Sql);
         });
         return tables;
     }
@@ -41,7 +51,10 @@ internal sealed record DumpedTable(string Name, string Sql, VirtualTable? Virtua
     /// </summary>
     internal static List<DumpedTable> ParentsFirst(SqliteConnection connection, List<DumpedTable> tables)
     {
-        Dictionary<string, DumpedTable> unvisited = tables.ToDictionary(static table => RawText.Key(table.Name), StringComparer.Ordinal);
+        Dictionary<string, DumpedTable> unvisited = tables.ToDictionary(
+            static table => RawText.Key(table.Name),
+            StringComparer.Ordinal
+        );
         var ordered = new List<DumpedTable>();
         var open = new Stack<(DumpedTable Table, Queue<string> Parents)>();
         foreach (DumpedTable table in tables)

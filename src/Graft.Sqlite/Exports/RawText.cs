@@ -25,7 +25,12 @@ internal static class RawText
     /// <exception cref="SqliteException">SQLite rejected the statement.</exception>
     internal static SqliteStatement Prepare(SqliteConnection connection, string raw)
     {
-        int code = connection.TryPrepare(Encoding.Latin1.GetBytes(raw), keep: false, out SqliteStatement? statement, out _);
+        int code = connection.TryPrepare(
+            Encoding.Latin1.GetBytes(raw),
+            keep: false,
+            out SqliteStatement? statement,
+            out _
+        );
         return code == ResultCode.Ok && statement is not null ? statement : throw connection.Failed(code);
     }
 }

@@ -19,7 +19,8 @@ namespace Graft.Sqlite;
 /// <param name="output">Receives the dump as UTF-8. Invalid UTF-8 in the schema is written unchanged.</param>
 internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<string> only, IBufferWriter<byte> output)
 {
-    private readonly HashSet<string> _wanted = only.Select(static name => RawText.Key(RawText.From(name))).ToHashSet(StringComparer.Ordinal);
+    private readonly HashSet<string> _wanted = only.Select(static name => RawText.Key(RawText.From(name)))
+        .ToHashSet(StringComparer.Ordinal);
     private readonly List<string> _omitted = [];
 
     /// <summary>
@@ -31,7 +32,10 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
     /// <exception cref="SqliteException">The database cannot be read.</exception>
     internal string? FindUnknown()
     {
-        HashSet<string> known = DumpedTable.ReadAll(connection).Select(static table => RawText.Key(table.Name)).ToHashSet(StringComparer.Ordinal);
+        HashSet<string> known = DumpedTable
+            .ReadAll(connection)
+            .Select(static table => RawText.Key(table.Name))
+            .ToHashSet(StringComparer.Ordinal);
         using SqliteStatement views = RawText.Prepare(connection, "SELECT name FROM sqlite_master WHERE type='view'");
         while (views.StepOrThrow())
         {
@@ -54,7 +58,12 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
             throw new KeyNotFoundException($"there is no table {unknown}");
         }
 
-        List<DumpedTable> tables = [.. DumpedTable.ParentsFirst(connection, DumpedTable.ReadAll(connection)).Where(table => IsWanted(table.Name))];
+        List<DumpedTable> tables =
+        [
+            .. DumpedTable
+                .ParentsFirst(connection, DumpedTable.ReadAll(connection))
+                .Where(table => IsWanted(table.Name)),
+        ];
 
         Text("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n");
         foreach (DumpedTable table in tables.Where(static table => table.Virtual is null))
@@ -72,7 +81,9 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
 
         // Views come before virtual tables, because a full-text index may use one as its content source. An index on a
         // shadow table must come after its virtual table.
-        HashSet<string> written = tables.Select(static table => RawText.Key(table.Name)).ToHashSet(StringComparer.Ordinal);
+        HashSet<string> written = tables
+            .Select(static table => RawText.Key(table.Name))
+            .ToHashSet(StringComparer.Ordinal);
         List<(string Table, string Sql)> indexes = Schema("type='index'");
         List<(string Table, string Sql)> late = indexes.FindAll(index => !written.Contains(RawText.Key(index.Table)));
         foreach ((_, string sql) in indexes.Except(late).Concat(Schema("type='view'")))
@@ -138,7 +149,9 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
     {
         var found = new List<(string, string)>();
         using SqliteStatement read = RawText.Prepare(
-            connection, $"SELECT tbl_name, sql FROM sqlite_master WHERE sql IS NOT NULL AND tbl_name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND {condition} ORDER BY rowid");
+            connection,
+            $"SELECT tbl_name, sql FROM sqlite_master WHERE sql IS NOT NULL AND tbl_name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND {condition} ORDER BY rowid"
+        );
         while (read.StepOrThrow())
         {
             if (IsWanted(RawText.Of(read, 0)))
@@ -158,7 +171,10 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         {
             string name = SqlLiteral.Of(table.Name);
             Statement($"DELETE FROM sqlite_sequence WHERE name={name}");
-            using SqliteStatement last = RawText.Prepare(connection, $"SELECT name, seq FROM sqlite_sequence WHERE name={name}");
+            using SqliteStatement last = RawText.Prepare(
+                connection,
+                $"SELECT name, seq FROM sqlite_sequence WHERE name={name}"
+            );
             while (last.StepOrThrow())
             {
                 Statement($"INSERT INTO sqlite_sequence VALUES({SqlLiteral.Of(last, 0)},{SqlLiteral.Of(last, 1)})");
@@ -186,7 +202,9 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
             return $"is a full-text index of {RawText.Readable(content)}, which isn't in this dump";
         }
 
-        return WhyNot($"SELECT * FROM main.{table.Quoted}", isRun: false) is { } error ? $"can't be opened: {error}" : null;
+        return WhyNot($"SELECT * FROM main.{table.Quoted}", isRun: false) is { } error
+            ? $"can't be opened: {error}"
+            : null;
     }
 
     // FTS5 cannot rebuild an index from a virtual table (SQLITE_PREPARE_NO_VTAB), but selecting from the index does
@@ -205,8 +223,10 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
 
     // A table that the full-text index needs may have been dropped, even one of its own shadow tables.
     private string? WhyNotFilled(DumpedTable table) =>
-        table.Virtual!.Content?.Length == 0 ? "is a full-text index that keeps no texts: its entries can't be written as SQL, and it is empty here"
-        : WhyNot($"SELECT * FROM main.{table.Quoted} LIMIT 1", isRun: true) is { } error ? $"can't be read, and it is empty here: {error}"
+        table.Virtual!.Content?.Length == 0
+            ? "is a full-text index that keeps no texts: its entries can't be written as SQL, and it is empty here"
+        : WhyNot($"SELECT * FROM main.{table.Quoted} LIMIT 1", isRun: true) is { } error
+            ? $"can't be read, and it is empty here: {error}"
         : null;
 
     // Other errors, such as corruption, abort the dump.
@@ -251,7 +271,8 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
     }
 
     // Schema SQL may end in an unterminated comment, which would swallow the semicolon and the text after it.
-    private void Statement(string sql) => Text($"{sql}{Array.Find(["", "\n", "*/"], end => IsEnded($"{sql}{end};"))};\n");
+    private void Statement(string sql) =>
+        Text($"{sql}{Array.Find(["", "\n", "*/"], end => IsEnded($"{sql}{end};"))};\n");
 
     private static bool IsEnded(string statement)
     {
@@ -262,8 +283,7 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         {
             tokens.Read(text.AsSpan(at));
             at += tokens.Length;
-        }
-        while (at < text.Length);
+        } while (at < text.Length);
         return tokens.Count == 1 && tokens[0].Length == 1;
     }
 

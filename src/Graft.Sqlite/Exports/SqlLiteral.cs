@@ -11,15 +11,16 @@ internal static class SqlLiteral
     internal static string Of(string raw) => $"'{raw.Replace("'", "''", StringComparison.Ordinal)}'";
 
     /// <summary>Formats a column value as a raw SQL literal.</summary>
-    internal static string Of(SqliteStatement row, int column) => row.Type(column) switch
-    {
-        SqlValueKind.Integer => row.Integer(column).ToString(CultureInfo.InvariantCulture),
-        SqlValueKind.Real => Of(row.Real(column)),
-        SqlValueKind.Text when IsPlain(row.Bytes(column)) => Of(Encoding.Latin1.GetString(row.Bytes(column))),
-        SqlValueKind.Text => $"CAST(X'{Convert.ToHexString(row.Bytes(column))}' AS TEXT)",
-        SqlValueKind.Blob => $"X'{Convert.ToHexString(row.Bytes(column))}'",
-        _ => "NULL",
-    };
+    internal static string Of(SqliteStatement row, int column) =>
+        row.Type(column) switch
+        {
+            SqlValueKind.Integer => row.Integer(column).ToString(CultureInfo.InvariantCulture),
+            SqlValueKind.Real => Of(row.Real(column)),
+            SqlValueKind.Text when IsPlain(row.Bytes(column)) => Of(Encoding.Latin1.GetString(row.Bytes(column))),
+            SqlValueKind.Text => $"CAST(X'{Convert.ToHexString(row.Bytes(column))}' AS TEXT)",
+            SqlValueKind.Blob => $"X'{Convert.ToHexString(row.Bytes(column))}'",
+            _ => "NULL",
+        };
 
     // SQL text ends at a NUL, and a program that reads the dump may reject or replace invalid UTF-8.
     private static bool IsPlain(ReadOnlySpan<byte> text) => !text.Contains((byte)0) && Utf8.IsValid(text);

@@ -10,7 +10,8 @@ internal sealed class TableRows : IDisposable
     private readonly string _insert;
     private readonly SqliteStatement _rows;
 
-    private TableRows(string columns, string insert, SqliteStatement rows) => (Columns, _insert, _rows) = (columns, insert, rows);
+    private TableRows(string columns, string insert, SqliteStatement rows) =>
+        (Columns, _insert, _rows) = (columns, insert, rows);
 
     /// <summary>The list of dumped columns, including the rowid if no column is an alias for it.</summary>
     internal string Columns { get; }
@@ -21,19 +22,25 @@ internal sealed class TableRows : IDisposable
     internal static TableRows Of(SqliteConnection connection, DumpedTable table)
     {
         List<(string Name, string Type, bool IsKey, bool IsHidden)> columns = ColumnsOf(connection, table);
-        List<string> names = [.. columns.Where(column => !column.IsHidden || IsLanguage(table, column.Name)).Select(static column => TableShape.Quoted(column.Name))];
+        List<string> names =
+        [
+            .. columns
+                .Where(column => !column.IsHidden || IsLanguage(table, column.Name))
+                .Select(static column => TableShape.Quoted(column.Name)),
+        ];
         bool isWhole = columns.TrueForAll(static column => !column.IsHidden);
-        if (table.Virtual?.IsTree != true && !ShowsRowId(connection, table, columns)
-            && Array.Find(RowIdNames, name => !columns.Exists(column => RawText.Key(column.Name) == name)) is { } rowId)
+        if (
+            table.Virtual?.IsTree != true
+            && !ShowsRowId(connection, table, columns)
+            && Array.Find(RowIdNames, name => !columns.Exists(column => RawText.Key(column.Name) == name)) is { } rowId
+        )
         {
             // This fails for a WITHOUT ROWID table, which has no such column.
             try
             {
                 return Read([rowId, .. names], isWhole: false);
             }
-            catch (SqliteException failed) when (ResultCode.Primary(failed.Code) == ResultCode.Error)
-            {
-            }
+            catch (SqliteException failed) when (ResultCode.Primary(failed.Code) == ResultCode.Error) { }
         }
 
         return Read(names, isWhole);
@@ -43,7 +50,11 @@ internal sealed class TableRows : IDisposable
         {
             string list = string.Join(',', selected);
             string from = table.Virtual is null ? $"main.{table.Quoted} NOT INDEXED" : $"main.{table.Quoted}";
-            return new TableRows(list, $"INSERT INTO {table.Quoted}{(isWhole ? "" : $"({list})")} VALUES(", RawText.Prepare(connection, $"SELECT {list} FROM {from}"));
+            return new TableRows(
+                list,
+                $"INSERT INTO {table.Quoted}{(isWhole ? "" : $"({list})")} VALUES(",
+                RawText.Prepare(connection, $"SELECT {list} FROM {from}")
+            );
         }
     }
 
@@ -67,15 +78,21 @@ internal sealed class TableRows : IDisposable
         return true;
     }
 
-    private static bool IsLanguage(DumpedTable table, string column) => table.Virtual?.LanguageColumn is { } language && RawText.Key(language) == RawText.Key(column);
+    private static bool IsLanguage(DumpedTable table, string column) =>
+        table.Virtual?.LanguageColumn is { } language && RawText.Key(language) == RawText.Key(column);
 
-    private static List<(string Name, string Type, bool IsKey, bool IsHidden)> ColumnsOf(SqliteConnection connection, DumpedTable table)
+    private static List<(string Name, string Type, bool IsKey, bool IsHidden)> ColumnsOf(
+        SqliteConnection connection,
+        DumpedTable table
+    )
     {
         var columns = new List<(string, string, bool, bool)>();
         using SqliteStatement read = RawText.Prepare(connection, $"PRAGMA main.table_xinfo({table.Quoted})");
         while (read.StepOrThrow())
         {
-            columns.Add((RawText.Of(read, 1), RawText.Key(RawText.Of(read, 2)), read.Integer(5) > 0, read.Integer(6) != 0));
+            columns.Add(
+                (RawText.Of(read, 1), RawText.Key(RawText.Of(read, 2)), read.Integer(5) > 0, read.Integer(6) != 0)
+            );
         }
 
         return columns;
@@ -83,9 +100,16 @@ internal sealed class TableRows : IDisposable
 
     // INTEGER PRIMARY KEY is an alias for the rowid unless it has its own index, as it does with DESC for historical
     // reasons.
-    private static bool ShowsRowId(SqliteConnection connection, DumpedTable table, List<(string Name, string Type, bool IsKey, bool IsHidden)> columns)
+    private static bool ShowsRowId(
+        SqliteConnection connection,
+        DumpedTable table,
+        List<(string Name, string Type, bool IsKey, bool IsHidden)> columns
+    )
     {
-        if (columns.Count(static column => column.IsKey) != 1 || columns.Find(static column => column.IsKey).Type != "integer")
+        if (
+            columns.Count(static column => column.IsKey) != 1
+            || columns.Find(static column => column.IsKey).Type != "integer"
+        )
         {
             return false;
         }

@@ -49,7 +49,7 @@ internal sealed class VirtualTable
 
         int open = keyword + 2;
         int end = open < tokens.Count ? tokens[open].Partner : -1;
-        for (int first = open + 1; first < end;)
+        for (int first = open + 1; first < end; )
         {
             int last = first;
             while (last < end && !tokens.Is(text, last, ","u8))
@@ -59,7 +59,10 @@ internal sealed class VirtualTable
 
             if (first + 1 < last && tokens.Is(text, first + 1, "="u8))
             {
-                table.Add(Encoding.Latin1.GetString(SqlTokens.Name(text, tokens[first])), first + 2 < last ? Encoding.Latin1.GetString(SqlTokens.Name(text, tokens[first + 2])) : "");
+                table.Add(
+                    Encoding.Latin1.GetString(SqlTokens.Name(text, tokens[first])),
+                    first + 2 < last ? Encoding.Latin1.GetString(SqlTokens.Name(text, tokens[first + 2])) : ""
+                );
             }
 
             first = last + 1;
@@ -74,21 +77,24 @@ internal sealed class VirtualTable
     /// </summary>
     /// <param name="suffix">The suffix, in lower case.</param>
     /// <param name="sql">The SQL that created the other table.</param>
-    internal bool HasShadowTable(string suffix, string sql) => (_module, suffix) switch
-    {
-        ("FTS5", "data" or "idx" or "config") => true,
-        ("FTS5", "docsize") => _options.GetValueOrDefault("columnsize") != "0",
-        ("FTS5", "content") => Content is null || _options.GetValueOrDefault("contentless_unindexed", "0") != "0",
-        ("FTS3" or "FTS4", "segments" or "segdir") => true,
-        ("FTS3" or "FTS4", "content") => Content is null,
-        ("FTS4", "docsize") => !_options.GetValueOrDefault("matchinfo", "").Equals("fts3", StringComparison.OrdinalIgnoreCase),
-        ("FTS4", "stat") => true,
+    internal bool HasShadowTable(string suffix, string sql) =>
+        (_module, suffix) switch
+        {
+            ("FTS5", "data" or "idx" or "config") => true,
+            ("FTS5", "docsize") => _options.GetValueOrDefault("columnsize") != "0",
+            ("FTS5", "content") => Content is null || _options.GetValueOrDefault("contentless_unindexed", "0") != "0",
+            ("FTS3" or "FTS4", "segments" or "segdir") => true,
+            ("FTS3" or "FTS4", "content") => Content is null,
+            ("FTS4", "docsize") => !_options
+                .GetValueOrDefault("matchinfo", "")
+                .Equals("fts3", StringComparison.OrdinalIgnoreCase),
+            ("FTS4", "stat") => true,
 
-        // FTS3 creates this table lazily, at the first automatic merge (sqlite3Fts3CreateStatTable).
-        ("FTS3", "stat") => sql.EndsWith("(id INTEGER PRIMARY KEY, value BLOB)", StringComparison.Ordinal),
-        ("RTREE" or "RTREE_I32" or "GEOPOLY", "node" or "parent" or "rowid") => true,
-        _ => false,
-    };
+            // FTS3 creates this table lazily, at the first automatic merge (sqlite3Fts3CreateStatTable).
+            ("FTS3", "stat") => sql.EndsWith("(id INTEGER PRIMARY KEY, value BLOB)", StringComparison.Ordinal),
+            ("RTREE" or "RTREE_I32" or "GEOPOLY", "node" or "parent" or "rowid") => true,
+            _ => false,
+        };
 
     // FTS3 has no options, so the name may be a column. FTS5 accepts any prefix of an option name
     // (fts5ConfigParseSpecial).
@@ -97,7 +103,9 @@ internal sealed class VirtualTable
         string? option = _module switch
         {
             "FTS4" => name,
-            "FTS5" => Array.Find(["content", "contentless_unindexed", "columnsize"], known => known.StartsWith(name, StringComparison.OrdinalIgnoreCase)),
+            "FTS5" => Array.Find(["content", "contentless_unindexed", "columnsize"], known =>
+                known.StartsWith(name, StringComparison.OrdinalIgnoreCase)
+            ),
             _ => null,
         };
         if (option is not null)

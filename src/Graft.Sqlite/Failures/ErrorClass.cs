@@ -43,19 +43,23 @@ internal static unsafe class ErrorClass
     /// </param>
     internal static bool IsResult(int code, bool fileFailed) =>
         (!fileFailed || Planted.DiskErrorTakenForResult)
-        && (code == ResultCode.CorruptVirtualTable
-
+        && (
+            code == ResultCode.CorruptVirtualTable
             // SQLite reports this at compile time, based only on the schema (autoIncBegin in insert.c).
             || code == ResultCode.CorruptSequence
-
             || ResultCode.Primary(code)
-            is ResultCode.Error or ResultCode.Constraint or ResultCode.Mismatch or ResultCode.TooBig or ResultCode.Range
-            or ResultCode.Authorization or ResultCode.Abort or ResultCode.Locked
-
-            // An exhausted AUTOINCREMENT returns the same code as a full disk.
-            or ResultCode.Full
-
-            || (Planted.DiskErrorTakenForResult && ResultCode.Primary(code) == ResultCode.InputOutput));
+                is ResultCode.Error
+                    or ResultCode.Constraint
+                    or ResultCode.Mismatch
+                    or ResultCode.TooBig
+                    or ResultCode.Range
+                    or ResultCode.Authorization
+                    or ResultCode.Abort
+                    or ResultCode.Locked
+                    // An exhausted AUTOINCREMENT returns the same code as a full disk.
+                    or ResultCode.Full
+            || (Planted.DiskErrorTakenForResult && ResultCode.Primary(code) == ResultCode.InputOutput)
+        );
 
     /// <summary>
     /// Whether an error of Graft's own SQL follows from the schema and the rows alone. Unlike <see cref="IsResult"/>,
@@ -70,9 +74,17 @@ internal static unsafe class ErrorClass
     /// Whether an error while reading a file is local to this node. The file's bytes are the same on every node, so
     /// SQLite's errors are too, except those caused by the host.
     /// </summary>
-    internal static bool IsNodeLocal(int code) => ResultCode.Primary(code)
-        is ResultCode.InputOutput or ResultCode.NoMemory or ResultCode.Full or ResultCode.CannotOpen or ResultCode.Busy
-        or ResultCode.Protocol or ResultCode.Internal or ResultCode.Misuse or ResultCode.Interrupt;
+    internal static bool IsNodeLocal(int code) =>
+        ResultCode.Primary(code)
+            is ResultCode.InputOutput
+                or ResultCode.NoMemory
+                or ResultCode.Full
+                or ResultCode.CannotOpen
+                or ResultCode.Busy
+                or ResultCode.Protocol
+                or ResultCode.Internal
+                or ResultCode.Misuse
+                or ResultCode.Interrupt;
 
     /// <summary>Returns the error that all nodes report for a failed statement.</summary>
     /// <param name="code">The extended result code.</param>
@@ -80,7 +92,12 @@ internal static unsafe class ErrorClass
     /// <param name="fileFailed">Whether a file operation has failed in the meantime.</param>
     /// <param name="library">The library that returned the error.</param>
     /// <exception cref="SqliteException">The error is local to this node.</exception>
-    internal static (int Code, string Message) ResultOf(int code, string message, bool fileFailed, SqliteLibrary library)
+    internal static (int Code, string Message) ResultOf(
+        int code,
+        string message,
+        bool fileFailed,
+        SqliteLibrary library
+    )
     {
         if (ResultCode.Primary(code) == ResultCode.NoMemory && !fileFailed && HasMemory(library))
         {
@@ -97,8 +114,11 @@ internal static unsafe class ErrorClass
         tokens.Read(sql);
         for (int at = 0; at < tokens.Count; at++)
         {
-            if ((tokens.Is(sql, at, "INSERT"u8) || tokens.Is(sql, at, "UPDATE"u8))
-                && tokens.Is(sql, at + 1, "OR"u8) && tokens.Is(sql, at + 2, "FAIL"u8))
+            if (
+                (tokens.Is(sql, at, "INSERT"u8) || tokens.Is(sql, at, "UPDATE"u8))
+                && tokens.Is(sql, at + 1, "OR"u8)
+                && tokens.Is(sql, at + 2, "FAIL"u8)
+            )
             {
                 return true;
             }

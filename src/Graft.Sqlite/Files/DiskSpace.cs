@@ -50,7 +50,10 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
         {
             long now = Environment.TickCount64;
             long lookedAt = Volatile.Read(ref _checkedAt);
-            if (now - lookedAt >= Interval.TotalMilliseconds && Interlocked.CompareExchange(ref _checkedAt, now, lookedAt) == lookedAt)
+            if (
+                now - lookedAt >= Interval.TotalMilliseconds
+                && Interlocked.CompareExchange(ref _checkedAt, now, lookedAt) == lookedAt
+            )
             {
                 long bytes = free();
                 _isShort = bytes < _reserve && (bytes < WalReserve || Volatile.Read(ref _reusable) < _reserve);
@@ -80,7 +83,8 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
     /// Whether there is enough space for a <c>VACUUM</c>, which writes the database's live pages to a temporary file
     /// and again to the WAL. Thread-safe.
     /// </summary>
-    internal bool HasSpaceToVacuum() => !_isTight || free() >= 2 * Math.Max(0, databaseBytes() - Volatile.Read(ref _reusable));
+    internal bool HasSpaceToVacuum() =>
+        !_isTight || free() >= 2 * Math.Max(0, databaseBytes() - Volatile.Read(ref _reusable));
 
     /// <summary>Records how many bytes inside the database are free for new rows.</summary>
     internal void SetReusable(long bytes) => Volatile.Write(ref _reusable, bytes);

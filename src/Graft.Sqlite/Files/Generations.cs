@@ -44,10 +44,16 @@ internal sealed class Generations
 
         foreach (string name in names)
         {
-            bool isOlder = name.StartsWith(Prefix, StringComparison.Ordinal) && !name.StartsWith(NameOf(_current), StringComparison.Ordinal)
+            bool isOlder =
+                name.StartsWith(Prefix, StringComparison.Ordinal)
+                && !name.StartsWith(NameOf(_current), StringComparison.Ordinal)
                 && !name.EndsWith(FailedSuffix, StringComparison.Ordinal);
-            if (isOlder || name.StartsWith(IncomingName, StringComparison.Ordinal) || name.StartsWith(ImagePrefix, StringComparison.Ordinal)
-                || name.EndsWith(TemporarySuffix, StringComparison.Ordinal))
+            if (
+                isOlder
+                || name.StartsWith(IncomingName, StringComparison.Ordinal)
+                || name.StartsWith(ImagePrefix, StringComparison.Ordinal)
+                || name.EndsWith(TemporarySuffix, StringComparison.Ordinal)
+            )
             {
                 _disk.Delete(name);
             }
@@ -120,7 +126,8 @@ internal sealed class Generations
     internal void FlushNames() => _disk.FlushDirectory(string.Empty);
 
     /// <summary>Returns an unused path for a copy.</summary>
-    internal string NewImage() => PathOf(string.Create(CultureInfo.InvariantCulture, $"{ImagePrefix}{Interlocked.Increment(ref _images)}.db"));
+    internal string NewImage() =>
+        PathOf(string.Create(CultureInfo.InvariantCulture, $"{ImagePrefix}{Interlocked.Increment(ref _images)}.db"));
 
     /// <summary>Deletes any previous incoming state.</summary>
     internal void ClearIncoming() => Delete(Incoming);
@@ -255,7 +262,8 @@ internal sealed class Generations
         }
     }
 
-    private static string NameOf(ulong number) => string.Create(CultureInfo.InvariantCulture, $"{Prefix}{number:x16}{Suffix}");
+    private static string NameOf(ulong number) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Prefix}{number:x16}{Suffix}");
 
     private static bool TryParse(string name, out ulong number)
     {
@@ -263,7 +271,12 @@ internal sealed class Generations
         return name.Length == Prefix.Length + Digits + Suffix.Length
             && name.StartsWith(Prefix, StringComparison.Ordinal)
             && name.EndsWith(Suffix, StringComparison.Ordinal)
-            && ulong.TryParse(name.AsSpan(Prefix.Length, Digits), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out number);
+            && ulong.TryParse(
+                name.AsSpan(Prefix.Length, Digits),
+                NumberStyles.HexNumber,
+                CultureInfo.InvariantCulture,
+                out number
+            );
     }
 
     private string PathOf(string name) => Path.Combine(_directory, name);

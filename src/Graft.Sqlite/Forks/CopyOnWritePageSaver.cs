@@ -221,8 +221,8 @@ internal sealed unsafe class CopyOnWritePageSaver(SqliteVfs writer, Func<Scratch
             if (time > Math.Max(saved, until))
             {
                 // A fork reads the page from the WAL if one of its frames contains the page.
-                bool readsWal = fork.Frames > 0
-                    && (first ??= _index!.FirstFrameOf(page, _lastFrame)) > 0 && first <= fork.Frames;
+                bool readsWal =
+                    fork.Frames > 0 && (first ??= _index!.FirstFrameOf(page, _lastFrame)) > 0 && first <= fork.Frames;
                 until = readsWal ? until : time;
             }
         }

@@ -157,7 +157,8 @@ internal sealed unsafe class Fork : IDisposable
     /// <returns>The SQLite result code.</returns>
     internal int Read(bool isWal, Span<byte> bytes, long offset)
     {
-        int code = !isWal ? ReadDatabase(bytes, offset)
+        int code =
+            !isWal ? ReadDatabase(bytes, offset)
             : offset >= _writtenFrom ? _written.Read(bytes, offset - _writtenFrom)
             : ReadWal(bytes, offset);
         Interlocked.MemoryBarrier();

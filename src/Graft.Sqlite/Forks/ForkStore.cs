@@ -33,7 +33,11 @@ internal sealed class ForkStore : IDisposable
     /// </param>
     /// <param name="space">The disk's free space; null if it is not monitored.</param>
     internal unsafe ForkStore(
-        ConnectionFactory connections, string path, long bytesMax = DefaultBytesMax, DiskSpace? space = null)
+        ConnectionFactory connections,
+        string path,
+        long bytesMax = DefaultBytesMax,
+        DiskSpace? space = null
+    )
     {
         long quarter = (space?.FreeBytes ?? long.MaxValue) / 4;
         bytesMax = Math.Min(bytesMax, quarter);
@@ -42,8 +46,9 @@ internal sealed class ForkStore : IDisposable
         _writeBudget = new TemporaryBudget(bytesMax, space);
         _resultBudget = new TemporaryBudget(Math.Min(AnswerBytesMax, quarter), space);
         var savedRoom = new TemporaryBudget(bytesMax, space);
-        _keeper = new CopyOnWritePageSaver(
-            connections.Writer, () => new ScratchBytes(NewFile, SavedChunksInMemory, savedRoom));
+        _keeper = new CopyOnWritePageSaver(connections.Writer, () =>
+            new ScratchBytes(NewFile, SavedChunksInMemory, savedRoom)
+        );
         _database = new SharedReads(connections.Files, path, SqliteVfs.MainDatabase);
         _wal = new SharedReads(connections.Files, path + "-wal", SqliteVfs.Wal);
     }
@@ -144,8 +149,7 @@ internal sealed class ForkStore : IDisposable
             {
                 return null;
             }
-        }
-        while (Interlocked.CompareExchange(ref _refCount, users + 1, users) != users);
+        } while (Interlocked.CompareExchange(ref _refCount, users + 1, users) != users);
         return new ScratchBytes(NewFile, 0, _resultBudget, TemporaryBudget.Current, Release);
     }
 
@@ -184,7 +188,9 @@ internal sealed class ForkStore : IDisposable
     internal int ReadSaved(long slot, Span<byte> bytes, int start) => _keeper.Read(bytes, slot, start);
 
     // Generations deletes leftover files with this suffix at startup.
-    private unsafe VfsFile? NewFile() => VfsFile.MakeTemporary(
-        Connections.Files,
-        string.Create(CultureInfo.InvariantCulture, $"{_path}-fork-{Interlocked.Increment(ref _temporary)}.tmp"));
+    private unsafe VfsFile? NewFile() =>
+        VfsFile.MakeTemporary(
+            Connections.Files,
+            string.Create(CultureInfo.InvariantCulture, $"{_path}-fork-{Interlocked.Increment(ref _temporary)}.tmp")
+        );
 }

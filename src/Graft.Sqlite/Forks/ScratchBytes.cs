@@ -10,8 +10,12 @@ namespace Graft.Sqlite;
 /// <param name="share">The share of that budget to charge; null for none.</param>
 /// <param name="ended">Called once, on disposal.</param>
 internal sealed class ScratchBytes(
-    Func<VfsFile?> makeFile, int chunksMax, TemporaryBudget room, TemporaryShare? share = null, Action? ended = null)
-    : IDisposable
+    Func<VfsFile?> makeFile,
+    int chunksMax,
+    TemporaryBudget room,
+    TemporaryShare? share = null,
+    Action? ended = null
+) : IDisposable
 {
     internal const int ChunkBytes = 32 * 1024;
 

@@ -116,16 +116,27 @@ internal sealed unsafe class CollectingFunctions : IDisposable
         }
     }
 
-    private void Register(
-        SqliteConnection connection, string function, int count, CollectingFunction kind, nint slot)
+    private void Register(SqliteConnection connection, string function, int count, CollectingFunction kind, nint slot)
     {
-        int marks = function.StartsWith("concat", StringComparison.Ordinal) || kind == CollectingFunction.Pretty
-            ? 0 : ReadsSubtypes | SetsSubtype;
+        int marks =
+            function.StartsWith("concat", StringComparison.Ordinal) || kind == CollectingFunction.Pretty
+                ? 0
+                : ReadsSubtypes | SetsSubtype;
         fixed (byte* name = SqliteLibrary.Terminated(function))
         {
             int code = kind.HasFlag(CollectingFunction.Group)
                 ? _library.CreateWindowFunction(
-                    connection.Handle, name, count, Flags | marks, slot, &Step, &Final, &Value, &Inverse, 0)
+                    connection.Handle,
+                    name,
+                    count,
+                    Flags | marks,
+                    slot,
+                    &Step,
+                    &Final,
+                    &Value,
+                    &Inverse,
+                    0
+                )
                 : _library.CreateFunctionV2(connection.Handle, name, count, Flags | marks, slot, &Call, 0, 0, 0);
             if (code != ResultCode.Ok)
             {
@@ -186,7 +197,10 @@ internal sealed unsafe class CollectingFunctions : IDisposable
         {
             Slot* slot = SlotOf(context);
             slot->Me.SetGroupResult(
-                slot->Function, context, (JsonGroup*)slot->Me._library.AggregateContext(context, 0));
+                slot->Function,
+                context,
+                (JsonGroup*)slot->Me._library.AggregateContext(context, 0)
+            );
         }
         catch (Exception exception)
         {
@@ -323,8 +337,10 @@ internal sealed unsafe class CollectingFunctions : IDisposable
         for (int i = 0; i < values.Length; i += 2)
         {
             _values.TryReadText(values[i], out ReadOnlySpan<byte> name);
-            if (!_values.TryAddQuoted(ref _text, context, name, i == 0 ? default : ","u8, ValueBytesMax)
-                || !_values.TryAdd(ref _text, context, values[i + 1], ":"u8, ValueBytesMax))
+            if (
+                !_values.TryAddQuoted(ref _text, context, name, i == 0 ? default : ","u8, ValueBytesMax)
+                || !_values.TryAdd(ref _text, context, values[i + 1], ":"u8, ValueBytesMax)
+            )
             {
                 return;
             }
@@ -353,8 +369,7 @@ internal sealed unsafe class CollectingFunctions : IDisposable
             group->HasNameless = true;
             _values.TryAddRaw(ref group->Text, context, JsonGroup.Nameless, before, ValueBytesMax);
         }
-        else if (_values.TryAddQuoted(
-            ref group->Text, context, JsonGroup.UpToZero(name), before, ValueBytesMax))
+        else if (_values.TryAddQuoted(ref group->Text, context, JsonGroup.UpToZero(name), before, ValueBytesMax))
         {
             _values.TryAdd(ref group->Text, context, values[1], ":"u8, ValueBytesMax);
         }

@@ -87,8 +87,20 @@ internal sealed unsafe class DecimalFunctions : IDisposable
             delegate* unmanaged[Cdecl]<nint, int, nint*, void> step = isAggregate ? &Step : null;
             delegate* unmanaged[Cdecl]<nint, void> end = isAggregate ? &End : null;
             const int Flags = Utf8 | Deterministic | DirectOnly;
-            Check(connection, _library.CreateFunctionV2(
-                connection.Handle, name, arguments, Flags, slot, call, (nint)step, (nint)end, 0));
+            Check(
+                connection,
+                _library.CreateFunctionV2(
+                    connection.Handle,
+                    name,
+                    arguments,
+                    Flags,
+                    slot,
+                    call,
+                    (nint)step,
+                    (nint)end,
+                    0
+                )
+            );
         }
     }
 
@@ -106,7 +118,9 @@ internal sealed unsafe class DecimalFunctions : IDisposable
         try
         {
             return DecimalText.Compare(
-                new ReadOnlySpan<byte>(text, length), new ReadOnlySpan<byte>(other, otherLength));
+                new ReadOnlySpan<byte>(text, length),
+                new ReadOnlySpan<byte>(other, otherLength)
+            );
         }
         catch (Exception exception)
         {
@@ -169,8 +183,11 @@ internal sealed unsafe class DecimalFunctions : IDisposable
             return;
         }
 
-        if (left is not { } one || right is not { } other
-            || (other == 0 && operation is DecimalOperation.Divide or DecimalOperation.Remainder))
+        if (
+            left is not { } one
+            || right is not { } other
+            || (other == 0 && operation is DecimalOperation.Divide or DecimalOperation.Remainder)
+        )
         {
             // A function that sets no result returns NULL.
             return;
@@ -184,14 +201,17 @@ internal sealed unsafe class DecimalFunctions : IDisposable
 
         try
         {
-            SetResult(context, operation switch
-            {
-                DecimalOperation.Add => one + other,
-                DecimalOperation.Multiply => one * other,
-                DecimalOperation.Divide => one / other,
-                DecimalOperation.Remainder => one % other,
-                _ => -one,
-            });
+            SetResult(
+                context,
+                operation switch
+                {
+                    DecimalOperation.Add => one + other,
+                    DecimalOperation.Multiply => one * other,
+                    DecimalOperation.Divide => one / other,
+                    DecimalOperation.Remainder => one % other,
+                    _ => -one,
+                }
+            );
         }
         catch (OverflowException)
         {
@@ -215,12 +235,15 @@ internal sealed unsafe class DecimalFunctions : IDisposable
 
         try
         {
-            state->Value = state->Count == 0 ? number : operation switch
-            {
-                DecimalOperation.Least => decimal.Min(state->Value, number),
-                DecimalOperation.Greatest => decimal.Max(state->Value, number),
-                _ => state->Value + number,
-            };
+            state->Value =
+                state->Count == 0
+                    ? number
+                    : operation switch
+                    {
+                        DecimalOperation.Least => decimal.Min(state->Value, number),
+                        DecimalOperation.Greatest => decimal.Max(state->Value, number),
+                        _ => state->Value + number,
+                    };
             state->Count++;
         }
         catch (OverflowException)

@@ -20,8 +20,11 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
     // The length of \u0000.
     private const int EscapedBytes = 6;
 
-    private static readonly SearchValues<byte> Escaped =
-        SearchValues.Create([.. Enumerable.Range(0, 32).Select(static i => (byte)i), (byte)'"', (byte)'\\']);
+    private static readonly SearchValues<byte> Escaped = SearchValues.Create([
+        .. Enumerable.Range(0, 32).Select(static i => (byte)i),
+        (byte)'"',
+        (byte)'\\',
+    ]);
 
     private readonly SqliteLibrary _library = original.Library;
     private readonly Dictionary<string, SqliteStatement> _statements = [];
@@ -79,7 +82,12 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
 
     /// <summary>Appends bytes that are already JSON.</summary>
     internal bool TryAddRaw(
-        ref TextBuffer json, nint context, ReadOnlySpan<byte> raw, ReadOnlySpan<byte> before, int most)
+        ref TextBuffer json,
+        nint context,
+        ReadOnlySpan<byte> raw,
+        ReadOnlySpan<byte> before,
+        int most
+    )
     {
         if (!json.TryReserve(before.Length + raw.Length, most))
         {
@@ -94,7 +102,12 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
 
     /// <summary>Appends a quoted and escaped string.</summary>
     internal bool TryAddQuoted(
-        ref TextBuffer json, nint context, ReadOnlySpan<byte> text, ReadOnlySpan<byte> before, int most)
+        ref TextBuffer json,
+        nint context,
+        ReadOnlySpan<byte> text,
+        ReadOnlySpan<byte> before,
+        int most
+    )
     {
         const int Quotes = 2;
         if (!json.TryReserve(before.Length + Quotes + text.Length, most))
@@ -173,10 +186,17 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
             _library.ResultTooBig(context);
         }
 
-        if (isNull || !fits
+        if (
+            isNull
+            || !fits
             || Run(
-                values.Length == 1 ? "SELECT json_pretty(?1)" : "SELECT json_pretty(?1,?2)", context, values[0],
-                values.Length == 1 ? 0 : values[1]) is not { } pretty)
+                values.Length == 1 ? "SELECT json_pretty(?1)" : "SELECT json_pretty(?1,?2)",
+                context,
+                values[0],
+                values.Length == 1 ? 0 : values[1]
+            )
+                is not { } pretty
+        )
         {
             return false;
         }

@@ -39,45 +39,90 @@ internal sealed unsafe class MeteredFunctions : IDisposable
     /// </summary>
     internal const int PricedArgumentsMax = 127;
 
-
     private static readonly (string Name, int Arguments, FunctionCost Cost, bool InQueries)[] Functions =
     [
-        ("instr", 2, FunctionCost.Product, true), ("replace", 3, FunctionCost.Product, true),
-        ("trim", 2, FunctionCost.Product, true), ("ltrim", 2, FunctionCost.Product, true), ("rtrim", 2, FunctionCost.Product, true),
-        ("json_patch", 2, FunctionCost.Product, true), ("json_set", -1, FunctionCost.Paths, true), ("json_insert", -1, FunctionCost.Paths, true),
-
+        ("instr", 2, FunctionCost.Product, true),
+        ("replace", 3, FunctionCost.Product, true),
+        ("trim", 2, FunctionCost.Product, true),
+        ("ltrim", 2, FunctionCost.Product, true),
+        ("rtrim", 2, FunctionCost.Product, true),
+        ("json_patch", 2, FunctionCost.Product, true),
+        ("json_set", -1, FunctionCost.Paths, true),
+        ("json_insert", -1, FunctionCost.Paths, true),
         // The replacements cannot use indexes. Queries keep the built-ins, and rely on a pattern length limit and a
         // timeout instead.
-        ("like", 2, FunctionCost.Product, false), ("like", 3, FunctionCost.Product, false), ("glob", 2, FunctionCost.Product, false),
+        ("like", 2, FunctionCost.Product, false),
+        ("like", 3, FunctionCost.Product, false),
+        ("glob", 2, FunctionCost.Product, false),
         ("printf", -1, FunctionCost.Format, true),
-        .. Enumerable.Range(ManyArguments, PricedArgumentsMax - ManyArguments + 1).SelectMany(static count => new[]
-        {
-            ("json_extract", count, FunctionCost.Paths, false), ("json_remove", count, FunctionCost.Paths, false), ("json_replace", count, FunctionCost.Paths, false),
-        }),
+        .. Enumerable
+            .Range(ManyArguments, PricedArgumentsMax - ManyArguments + 1)
+            .SelectMany(static count =>
+                new[]
+                {
+                    ("json_extract", count, FunctionCost.Paths, false),
+                    ("json_remove", count, FunctionCost.Paths, false),
+                    ("json_replace", count, FunctionCost.Paths, false),
+                }
+            ),
     ];
 
     // Functions added to SQLite since 3.35, which a user may have chosen as the library. If the library lacks one,
     // calling it fails.
     private static readonly (string Name, int Arguments, FunctionCost Cost, bool InQueries)[] Newer =
     [
-        ("format", -1, FunctionCost.Format, true), ("unhex", 2, FunctionCost.Product, true), ("jsonb_patch", 2, FunctionCost.Product, true),
-        ("json_array_insert", -1, FunctionCost.Paths, true), ("jsonb_set", -1, FunctionCost.Paths, true), ("jsonb_insert", -1, FunctionCost.Paths, true),
+        ("format", -1, FunctionCost.Format, true),
+        ("unhex", 2, FunctionCost.Product, true),
+        ("jsonb_patch", 2, FunctionCost.Product, true),
+        ("json_array_insert", -1, FunctionCost.Paths, true),
+        ("jsonb_set", -1, FunctionCost.Paths, true),
+        ("jsonb_insert", -1, FunctionCost.Paths, true),
         ("jsonb_array_insert", -1, FunctionCost.Paths, true),
-        .. Enumerable.Range(ManyArguments, PricedArgumentsMax - ManyArguments + 1).SelectMany(static count => new[]
+        .. Enumerable
+            .Range(ManyArguments, PricedArgumentsMax - ManyArguments + 1)
+            .SelectMany(static count =>
+                new[]
+                {
+                    ("jsonb_extract", count, FunctionCost.Paths, false),
+                    ("jsonb_remove", count, FunctionCost.Paths, false),
+                    ("jsonb_replace", count, FunctionCost.Paths, false),
+                }
+            ),
+        .. new[]
         {
-            ("jsonb_extract", count, FunctionCost.Paths, false), ("jsonb_remove", count, FunctionCost.Paths, false), ("jsonb_replace", count, FunctionCost.Paths, false),
-        }),
-        .. new[] { "acos", "acosh", "asin", "asinh", "atan", "atanh", "cos", "cosh", "exp", "ln", "log", "log10", "log2", "sin", "sinh", "tan", "tanh" }
-            .Select(static name => (name, 1, FunctionCost.Forbidden, false)),
-        ("atan2", 2, FunctionCost.Forbidden, false), ("log", 2, FunctionCost.Forbidden, false),
-        ("pow", 2, FunctionCost.Forbidden, false), ("power", 2, FunctionCost.Forbidden, false),
+            "acos",
+            "acosh",
+            "asin",
+            "asinh",
+            "atan",
+            "atanh",
+            "cos",
+            "cosh",
+            "exp",
+            "ln",
+            "log",
+            "log10",
+            "log2",
+            "sin",
+            "sinh",
+            "tan",
+            "tanh",
+        }.Select(static name => (name, 1, FunctionCost.Forbidden, false)),
+        ("atan2", 2, FunctionCost.Forbidden, false),
+        ("log", 2, FunctionCost.Forbidden, false),
+        ("pow", 2, FunctionCost.Forbidden, false),
+        ("power", 2, FunctionCost.Forbidden, false),
     ];
 
     /// <summary>
     /// The replaced functions: name, argument count (−1 for any), cost model, and whether the function is also replaced
     /// in queries.
     /// </summary>
-    internal static readonly (string Name, int Arguments, FunctionCost Cost, bool InQueries)[] All = [.. Functions, .. Newer];
+    internal static readonly (string Name, int Arguments, FunctionCost Cost, bool InQueries)[] All =
+    [
+        .. Functions,
+        .. Newer,
+    ];
 
     // A callback receives only its context, and a full-text index calls count(*) whenever it writes, on any thread. Any
     // SQLite library can read the owner from the context.
@@ -108,7 +153,8 @@ internal sealed unsafe class MeteredFunctions : IDisposable
         bool isQuery,
         bool marksSubtypes,
         bool hasDecimals = true,
-        bool boundsTexts = true)
+        bool boundsTexts = true
+    )
     {
         _original = original;
         SqliteLibrary library = connection.Library;
@@ -125,7 +171,14 @@ internal sealed unsafe class MeteredFunctions : IDisposable
         {
             if (!isQuery || All[i].InQueries)
             {
-                Register(connection, All[i].Name, All[i].Arguments, i, marksSubtypes ? SubtypesOf(All[i].Name) : 0, &Call);
+                Register(
+                    connection,
+                    All[i].Name,
+                    All[i].Arguments,
+                    i,
+                    marksSubtypes ? SubtypesOf(All[i].Name) : 0,
+                    &Call
+                );
             }
         }
 
@@ -148,7 +201,18 @@ internal sealed unsafe class MeteredFunctions : IDisposable
             fixed (byte* name = "count\0"u8)
             {
                 // With the built-in count(*), counting a table of any size takes one step.
-                int code = library.CreateWindowFunction(connection.Handle, name, 0, Utf8 | Innocuous, (nint)_slots, &CountStep, &CountValue, &CountValue, &CountBack, 0);
+                int code = library.CreateWindowFunction(
+                    connection.Handle,
+                    name,
+                    0,
+                    Utf8 | Innocuous,
+                    (nint)_slots,
+                    &CountStep,
+                    &CountValue,
+                    &CountValue,
+                    &CountBack,
+                    0
+                );
                 if (code != ResultCode.Ok)
                 {
                     throw connection.Failed(code);
@@ -219,14 +283,39 @@ internal sealed unsafe class MeteredFunctions : IDisposable
     // blobs, which have no subtype.
     private static int SubtypesOf(string name) =>
         (name.StartsWith("json_", StringComparison.Ordinal) ? SetsSubtype : 0)
-        | (name.StartsWith("json", StringComparison.Ordinal) && (name.EndsWith("set", StringComparison.Ordinal) || name.EndsWith("insert", StringComparison.Ordinal)
-            || name.EndsWith("replace", StringComparison.Ordinal)) ? ReadsSubtypes : 0);
+        | (
+            name.StartsWith("json", StringComparison.Ordinal)
+            && (
+                name.EndsWith("set", StringComparison.Ordinal)
+                || name.EndsWith("insert", StringComparison.Ordinal)
+                || name.EndsWith("replace", StringComparison.Ordinal)
+            )
+                ? ReadsSubtypes
+                : 0
+        );
 
-    private void Register(SqliteConnection connection, string name, int arguments, int function, int marks, delegate* unmanaged[Cdecl]<nint, int, nint*, void> call)
+    private void Register(
+        SqliteConnection connection,
+        string name,
+        int arguments,
+        int function,
+        int marks,
+        delegate* unmanaged[Cdecl]<nint, int, nint*, void> call
+    )
     {
         fixed (byte* text = SqliteLibrary.Terminated(name))
         {
-            int code = connection.Library.CreateFunctionV2(connection.Handle, text, arguments, Utf8 | Deterministic | Innocuous | marks, (nint)(_slots + function), call, 0, 0, 0);
+            int code = connection.Library.CreateFunctionV2(
+                connection.Handle,
+                text,
+                arguments,
+                Utf8 | Deterministic | Innocuous | marks,
+                (nint)(_slots + function),
+                call,
+                0,
+                0,
+                0
+            );
             if (code != ResultCode.Ok)
             {
                 throw connection.Failed(code);
@@ -319,8 +408,10 @@ internal sealed unsafe class MeteredFunctions : IDisposable
     {
         SqliteLibrary library = _original.Library;
         (string name, _, FunctionCost kind, _) = All[function];
-        if (kind == FunctionCost.Forbidden
-            && !MayCompute(context, function, count, values, $"{name} {Refusals.Digits}"))
+        if (
+            kind == FunctionCost.Forbidden
+            && !MayCompute(context, function, count, values, $"{name} {Refusals.Digits}")
+        )
         {
             return;
         }
@@ -347,7 +438,12 @@ internal sealed unsafe class MeteredFunctions : IDisposable
         string typed = PlacesTyped(library, count, values);
         if (!_statements.TryGetValue((function, count, typed), out SqliteStatement? statement))
         {
-            int code = _original.TryPrepare(Encoding.UTF8.GetBytes(Statement(name, count, typed)), keep: true, out statement, out _);
+            int code = _original.TryPrepare(
+                Encoding.UTF8.GetBytes(Statement(name, count, typed)),
+                keep: true,
+                out statement,
+                out _
+            );
             if (code != ResultCode.Ok || statement is null)
             {
                 Fail(context, code, _original.Message);
@@ -368,7 +464,13 @@ internal sealed unsafe class MeteredFunctions : IDisposable
     }
 
     private void Evaluate(
-        SqliteStatement statement, FunctionCost kind, string typed, nint context, int count, nint* values)
+        SqliteStatement statement,
+        FunctionCost kind,
+        string typed,
+        nint context,
+        int count,
+        nint* values
+    )
     {
         SqliteLibrary library = _original.Library;
         int next = count;
@@ -453,7 +555,12 @@ internal sealed unsafe class MeteredFunctions : IDisposable
         fixed (byte* some = bytes)
         {
             byte* start = bytes.IsEmpty ? &nothing : some;
-            (library.ValueType(value) == Text ? library.ResultText : library.ResultBlob)(context, start, bytes.Length, SqliteLibrary.Transient);
+            (library.ValueType(value) == Text ? library.ResultText : library.ResultBlob)(
+                context,
+                start,
+                bytes.Length,
+                SqliteLibrary.Transient
+            );
         }
 
         // Set the subtype only if there is one: some libraries allow that only for flagged functions.
@@ -466,8 +573,11 @@ internal sealed unsafe class MeteredFunctions : IDisposable
     private static string Statement(string name, int count, string typed)
     {
         int next = count;
-        IEnumerable<string> arguments = Enumerable.Range(0, count).Select(i =>
-            typed.Contains((char)i, StringComparison.Ordinal) ? $"graft_typed(?{++next},?{i + 1})" : $"?{i + 1}");
+        IEnumerable<string> arguments = Enumerable
+            .Range(0, count)
+            .Select(i =>
+                typed.Contains((char)i, StringComparison.Ordinal) ? $"graft_typed(?{++next},?{i + 1})" : $"?{i + 1}"
+            );
 
         // Without an alias the column is named after the expression. That name can exceed the limit on values
         // (sqlite3VdbeSetColName in vdbeaux.c), which would only affect a node that has not cached the statement.
@@ -495,7 +605,8 @@ internal sealed unsafe class MeteredFunctions : IDisposable
     }
 
     // Numbers are short, and getting their length would convert them to text.
-    private long Length(nint value) => _original.Library.ValueType(value) is Text or Blob ? _original.Library.ValueBytes(value) : 1;
+    private long Length(nint value) =>
+        _original.Library.ValueType(value) is Text or Blob ? _original.Library.ValueBytes(value) : 1;
 
     private void Fail(nint context, int code, string message)
     {

@@ -87,17 +87,24 @@ internal sealed unsafe class RecordedFunctionResults(SqliteLibrary library) : ID
             int type = library.ValueType(values[i]);
             int length = type is Text or Blob ? library.ValueBytes(values[i]) : 0;
             head[0] = (byte)type;
-            BinaryPrimitives.WriteInt64LittleEndian(head[1..], type switch
-            {
-                Integer => library.ValueInt64(values[i]),
-                Real => BitConverter.DoubleToInt64Bits(library.ValueDouble(values[i])),
-                _ => length,
-            });
+            BinaryPrimitives.WriteInt64LittleEndian(
+                head[1..],
+                type switch
+                {
+                    Integer => library.ValueInt64(values[i]),
+                    Real => BitConverter.DoubleToInt64Bits(library.ValueDouble(values[i])),
+                    _ => length,
+                }
+            );
             _arguments.AppendData(head);
             if (length > 0)
             {
-                _arguments.AppendData(new ReadOnlySpan<byte>(
-                    type == Text ? library.ValueText(values[i]) : library.ValueBlob(values[i]), length));
+                _arguments.AppendData(
+                    new ReadOnlySpan<byte>(
+                        type == Text ? library.ValueText(values[i]) : library.ValueBlob(values[i]),
+                        length
+                    )
+                );
                 bytes += length;
             }
         }

@@ -50,7 +50,16 @@ internal sealed unsafe class RegexpFunction : IDisposable
         {
             const int Flags = Utf8 | Deterministic | DirectOnly;
             int code = _library.CreateFunctionV2(
-                connection.Handle, name, 2, Flags, GCHandle.ToIntPtr(_self), &Call, 0, 0, 0);
+                connection.Handle,
+                name,
+                2,
+                Flags,
+                GCHandle.ToIntPtr(_self),
+                &Call,
+                0,
+                0,
+                0
+            );
             if (code != ResultCode.Ok)
             {
                 throw connection.Failed(code);
@@ -100,7 +109,8 @@ internal sealed unsafe class RegexpFunction : IDisposable
             Fail(
                 context,
                 $"regexp takes texts of up to {InputBytesMax >> 20} MiB, and patterns of up to "
-                    + $"{FixedSettings.QueryPatternBytesMax} bytes");
+                    + $"{FixedSettings.QueryPatternBytesMax} bytes"
+            );
             return;
         }
 
@@ -109,7 +119,9 @@ internal sealed unsafe class RegexpFunction : IDisposable
         {
             int length = Encoding.UTF8.GetChars(input, text);
             SetResult(
-                context, SqlValue.FromInteger(Expression(pattern, length).IsMatch(text.AsSpan(0, length)) ? 1 : 0));
+                context,
+                SqlValue.FromInteger(Expression(pattern, length).IsMatch(text.AsSpan(0, length)) ? 1 : 0)
+            );
         }
         catch (RegexMatchTimeoutException)
         {
@@ -141,8 +153,7 @@ internal sealed unsafe class RegexpFunction : IDisposable
     {
         if (_expression is null || !pattern.SequenceEqual(_pattern))
         {
-            _expression = new Regex(
-                Encoding.UTF8.GetString(pattern), RegexOptions.CultureInvariant, MatchTimeMax);
+            _expression = new Regex(Encoding.UTF8.GetString(pattern), RegexOptions.CultureInvariant, MatchTimeMax);
             (_pattern, _longestInput, _nonBacktracking) = (pattern.ToArray(), RegexMemory.LongestInput(pattern), null);
         }
 

@@ -74,7 +74,10 @@ internal static unsafe class SubstringFunction
             (long skipped, long taken) = PartOf(start, isBlob || start >= 0 ? whole.Length : CountOf(whole));
             int from = isBlob ? (int)Math.Min(skipped, whole.Length) : OffsetOf(whole, skipped);
             int left = whole.Length - from;
-            int length = taken >= left ? left : isBlob ? (int)taken : OffsetOf(whole[from..], taken);
+            int length =
+                taken >= left ? left
+                : isBlob ? (int)taken
+                : OffsetOf(whole[from..], taken);
             (isBlob ? library.ResultBlob : library.ResultText)(context, bytes + from, length, SqliteLibrary.Transient);
         }
         catch (Exception exception)
@@ -86,7 +89,10 @@ internal static unsafe class SubstringFunction
     // Returns how much to skip and how much to take, in characters, or in bytes for a blob.
     private static (long Skipped, long Taken) PartOf(long start, int length)
     {
-        long from = start > 0 ? start - 1 : start < 0 ? start + length : 0;
+        long from =
+            start > 0 ? start - 1
+            : start < 0 ? start + length
+            : 0;
         long count = start == 0 ? CharactersMax - 1 : CharactersMax;
         return from >= 0 ? (from, count) : (0, Math.Max(0, count + from));
     }

@@ -14,7 +14,11 @@ internal static class UnmeteredCallDetector
     /// <param name="isExact">As for <see cref="SqlTokens"/>.</param>
     internal static string? WhyNot(ReadOnlySpan<byte> sql, SqlRules rules, bool isExact)
     {
-        if (rules.FunctionArgumentsMax <= MeteredFunctions.PricedArgumentsMax || sql.Count((byte)',') < MeteredFunctions.PricedArgumentsMax || !HasJson(sql))
+        if (
+            rules.FunctionArgumentsMax <= MeteredFunctions.PricedArgumentsMax
+            || sql.Count((byte)',') < MeteredFunctions.PricedArgumentsMax
+            || !HasJson(sql)
+        )
         {
             return null;
         }
@@ -25,7 +29,12 @@ internal static class UnmeteredCallDetector
             tokens.Read(sql);
             for (int i = 1; i < tokens.Count; i++)
             {
-                if (tokens[i].Partner > i && sql[tokens[i].Start] == (byte)'(' && HasPaths(SqlTokens.Name(sql, tokens[i - 1])) && Arguments(sql, tokens, i) > MeteredFunctions.PricedArgumentsMax)
+                if (
+                    tokens[i].Partner > i
+                    && sql[tokens[i].Start] == (byte)'('
+                    && HasPaths(SqlTokens.Name(sql, tokens[i - 1]))
+                    && Arguments(sql, tokens, i) > MeteredFunctions.PricedArgumentsMax
+                )
                 {
                     return Refusals.ManyPaths;
                 }
@@ -56,8 +65,12 @@ internal static class UnmeteredCallDetector
     }
 
     private static bool HasPaths(ReadOnlySpan<byte> name) =>
-        OwnNames.Is(name, "json_extract"u8) || OwnNames.Is(name, "json_remove"u8) || OwnNames.Is(name, "json_replace"u8)
-        || OwnNames.Is(name, "jsonb_extract"u8) || OwnNames.Is(name, "jsonb_remove"u8) || OwnNames.Is(name, "jsonb_replace"u8);
+        OwnNames.Is(name, "json_extract"u8)
+        || OwnNames.Is(name, "json_remove"u8)
+        || OwnNames.Is(name, "json_replace"u8)
+        || OwnNames.Is(name, "jsonb_extract"u8)
+        || OwnNames.Is(name, "jsonb_remove"u8)
+        || OwnNames.Is(name, "jsonb_replace"u8);
 
     private static int Arguments(ReadOnlySpan<byte> sql, SqlTokens tokens, int opened)
     {

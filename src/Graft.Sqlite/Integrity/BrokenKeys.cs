@@ -21,7 +21,8 @@ internal static class BrokenKeys
             try
             {
                 using SqliteStatement check = connection.Prepare(
-                    $"PRAGMA foreign_key_check({TableShape.Quoted(table)})");
+                    $"PRAGMA foreign_key_check({TableShape.Quoted(table)})"
+                );
                 while (check.StepOrThrow())
                 {
                     string parent = NameText.Of(check.Bytes(2));
@@ -34,8 +35,9 @@ internal static class BrokenKeys
                 found.Add($"the foreign keys of {table} can't be checked: {unclear.Message}");
             }
 
-            found.AddRange(parents.Select(
-                each => $"rows of {table} that refer to missing rows of {each.Key}: {each.Value}"));
+            found.AddRange(
+                parents.Select(each => $"rows of {table} that refer to missing rows of {each.Key}: {each.Value}")
+            );
         }
 
         return found;

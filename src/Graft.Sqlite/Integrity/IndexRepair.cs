@@ -19,8 +19,7 @@ internal static class IndexRepair
 
     // Primary keys come first: in a WITHOUT ROWID table that index is the table itself, and the other indexes refer to
     // it.
-    private const string Indexes =
-        """
+    private const string Indexes = """
         SELECT i.name, m.name FROM sqlite_master AS m, pragma_index_list(m.name) AS i
         WHERE m.type='table' AND m.name NOT LIKE '\_graft\_%' ESCAPE '\'
         ORDER BY m.name, i.origin='pk' DESC, i.name
@@ -38,17 +37,22 @@ internal static class IndexRepair
         || fault.StartsWith("rowid not at end-of-record for row ", StringComparison.Ordinal)
         || fault.StartsWith(InTable, StringComparison.Ordinal)
         || fault.Contains(Imprecise, StringComparison.Ordinal)
-        || (fault.StartsWith("row ", StringComparison.Ordinal)
-            && (fault.Contains(" missing from index ", StringComparison.Ordinal)
-                || fault.Contains(" values differ from index ", StringComparison.Ordinal)));
+        || (
+            fault.StartsWith("row ", StringComparison.Ordinal)
+            && (
+                fault.Contains(" missing from index ", StringComparison.Ordinal)
+                || fault.Contains(" values differ from index ", StringComparison.Ordinal)
+            )
+        );
 
     /// <summary>Returns the statements that rebuild the indexes named in such lines.</summary>
-    internal static IEnumerable<string> StatementsFor(IEnumerable<string> faults) => faults
-        .Where(IsOfIndex)
-        .Select(NameIn)
-        .Distinct(StringComparer.Ordinal)
-        .Order(StringComparer.Ordinal)
-        .Select(static name => $"REINDEX main.{TableShape.Quoted(name)}");
+    internal static IEnumerable<string> StatementsFor(IEnumerable<string> faults) =>
+        faults
+            .Where(IsOfIndex)
+            .Select(NameIn)
+            .Distinct(StringComparer.Ordinal)
+            .Order(StringComparer.Ordinal)
+            .Select(static name => $"REINDEX main.{TableShape.Quoted(name)}");
 
     /// <summary>Rebuilds all user indexes. Any that cannot be rebuilt are left unchanged.</summary>
     /// <returns>The reason the first of those failed; null if all were rebuilt.</returns>
@@ -65,7 +69,8 @@ internal static class IndexRepair
             }
             catch (SqliteException unbuilt) when (ErrorClass.IsResult(unbuilt.Code, fileFailed: false))
             {
-                why ??= $"{NameOf(index, table)} doesn't fit its table, and can't be built anew: {unbuilt.Message}. "
+                why ??=
+                    $"{NameOf(index, table)} doesn't fit its table, and can't be built anew: {unbuilt.Message}. "
                     + "The program that made it compares or computes otherwise than SQLite does; change the rows that "
                     + $"are alike, or {Remedy(index)}";
             }
@@ -112,9 +117,11 @@ internal static class IndexRepair
         loaded.Execute("PRAGMA journal_mode=DELETE; PRAGMA synchronous=OFF");
         RebuildTexts(loaded, faults);
         return Rebuild(loaded)
-            ?? (IntegrityCheck.Verdict(loaded, "integrity_check", isStrict: true) is { } left
-                ? $"the database is damaged: {left}"
-                : null);
+            ?? (
+                IntegrityCheck.Verdict(loaded, "integrity_check", isStrict: true) is { } left
+                    ? $"the database is damaged: {left}"
+                    : null
+            );
     }
 
     // Rebuilds the faulty full-text indexes that store their own content.
@@ -122,14 +129,19 @@ internal static class IndexRepair
     {
         foreach (DumpedTable table in DumpedTable.ReadAll(loaded))
         {
-            if (table.Virtual is { Content: null }
-                && faults.Exists(
-                    fault => IntegrityCheck.IsFullTextFault(fault) && IntegrityCheck.IsFullTextFault(fault, table)))
+            if (
+                table.Virtual is { Content: null }
+                && faults.Exists(fault =>
+                    IntegrityCheck.IsFullTextFault(fault) && IntegrityCheck.IsFullTextFault(fault, table)
+                )
+            )
             {
                 try
                 {
                     using SqliteStatement build = RawText.Prepare(
-                        loaded, $"INSERT INTO main.{table.Quoted}({table.Quoted}) VALUES('rebuild')");
+                        loaded,
+                        $"INSERT INTO main.{table.Quoted}({table.Quoted}) VALUES('rebuild')"
+                    );
                     build.Run();
                 }
                 catch (SqliteException unbuilt) when (ErrorClass.IsResult(unbuilt.Code, fileFailed: false))
@@ -147,7 +159,11 @@ internal static class IndexRepair
         foreach ((string index, string table) in ReadIndexes(loaded))
         {
             int code = loaded.TryPrepare(
-                Encoding.Latin1.GetBytes(Reindex(index)), keep: false, out SqliteStatement? build, out _);
+                Encoding.Latin1.GetBytes(Reindex(index)),
+                keep: false,
+                out SqliteStatement? build,
+                out _
+            );
             build?.Dispose();
             if (ResultCode.Primary(code) == ResultCode.Error)
             {
@@ -156,14 +172,17 @@ internal static class IndexRepair
         }
 
         // Check that sqlite_sequence has the form that SQLite expects (autoIncBegin in insert.c).
-        bool isSound = loaded.Scalar($"SELECT count(*) {Sequences}") == "0"
-            ? loaded.Scalar("SELECT 1 FROM sqlite_master WHERE type='table' AND sql LIKE '%AUTOINCREMENT%'") is null
-                || !LacksSequence(loaded)
-            : loaded.Scalar(
-                $"SELECT name='sqlite_sequence' AND type='table' AND sql NOT LIKE 'CREATE VIRTUAL%' {Sequences}") == "1"
-                && loaded.Scalar("SELECT count(*) FROM pragma_table_xinfo('sqlite_sequence')") == "2"
-                && TableShape.RowIdOf(loaded, "sqlite_sequence") is not null;
-        return isSound ? null
+        bool isSound =
+            loaded.Scalar($"SELECT count(*) {Sequences}") == "0"
+                ? loaded.Scalar("SELECT 1 FROM sqlite_master WHERE type='table' AND sql LIKE '%AUTOINCREMENT%'") is null
+                    || !LacksSequence(loaded)
+                : loaded.Scalar(
+                    $"SELECT name='sqlite_sequence' AND type='table' AND sql NOT LIKE 'CREATE VIRTUAL%' {Sequences}"
+                ) == "1"
+                    && loaded.Scalar("SELECT count(*) FROM pragma_table_xinfo('sqlite_sequence')") == "2"
+                    && TableShape.RowIdOf(loaded, "sqlite_sequence") is not null;
+        return isSound
+            ? null
             : "the table sqlite_sequence isn't as SQLite makes it, with the columns name and seq, and no row could be "
                 + "inserted into a table with AUTOINCREMENT; sqlite3 puts it right: PRAGMA writable_schema=ON; UPDATE "
                 + "sqlite_schema SET sql='CREATE TABLE sqlite_sequence(name,seq)' WHERE name='sqlite_sequence'";
@@ -173,12 +192,17 @@ internal static class IndexRepair
     private static bool LacksSequence(SqliteConnection loaded)
     {
         using SqliteStatement tables = loaded.Prepare(
-            "SELECT name FROM sqlite_master WHERE type='table' AND sql LIKE '%AUTOINCREMENT%'");
+            "SELECT name FROM sqlite_master WHERE type='table' AND sql LIKE '%AUTOINCREMENT%'"
+        );
         while (tables.StepOrThrow())
         {
             string insert = $"INSERT INTO main.{TableShape.Quoted(RawText.Of(tables, 0))} DEFAULT VALUES";
             int code = loaded.TryPrepare(
-                Encoding.Latin1.GetBytes(insert), keep: false, out SqliteStatement? prepared, out _);
+                Encoding.Latin1.GetBytes(insert),
+                keep: false,
+                out SqliteStatement? prepared,
+                out _
+            );
             prepared?.Dispose();
             if (code == ResultCode.CorruptSequence)
             {
@@ -220,11 +244,11 @@ internal static class IndexRepair
     private static bool IsOfConstraint(string index) =>
         index.StartsWith("sqlite_autoindex_", StringComparison.OrdinalIgnoreCase);
 
-    private static string NameOf(string index, string table) => IsOfConstraint(index)
-        ? $"a UNIQUE or PRIMARY KEY constraint of the table {RawText.Readable(table)}"
-        : $"the index {RawText.Readable(index)}";
+    private static string NameOf(string index, string table) =>
+        IsOfConstraint(index)
+            ? $"a UNIQUE or PRIMARY KEY constraint of the table {RawText.Readable(table)}"
+            : $"the index {RawText.Readable(index)}";
 
-    private static string Remedy(string index) => IsOfConstraint(index)
-        ? "make the table anew without the constraint"
-        : "drop the index";
+    private static string Remedy(string index) =>
+        IsOfConstraint(index) ? "make the table anew without the constraint" : "drop the index";
 }

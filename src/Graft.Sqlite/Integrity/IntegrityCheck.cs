@@ -19,8 +19,7 @@ internal static class IntegrityCheck
     /// are checked (<see cref="PageCheck"/>).
     /// </param>
     /// <exception cref="SqliteException">The check could not be run.</exception>
-    internal static string? Verdict(
-        SqliteConnection connection, string check = "quick_check", bool isStrict = false) =>
+    internal static string? Verdict(SqliteConnection connection, string check = "quick_check", bool isStrict = false) =>
         FaultsOf(connection, check, isStrict, most: 1).FirstOrDefault();
 
     /// <summary>
@@ -58,8 +57,7 @@ internal static class IntegrityCheck
 
     private static List<string> FaultsOf(SqliteConnection connection, string check, bool isStrict, int most)
     {
-        List<string> faults = FaultsOfTables(
-            connection, check, isStrict, opensAll: false, computesAll: false, most);
+        List<string> faults = FaultsOfTables(connection, check, isStrict, opensAll: false, computesAll: false, most);
         if (isStrict && faults.Count < most && PageCheck.FindMissed(connection) is { } missed)
         {
             faults.Add(missed);
@@ -69,7 +67,13 @@ internal static class IntegrityCheck
     }
 
     private static List<string> FaultsOfTables(
-        SqliteConnection connection, string check, bool isStrict, bool opensAll, bool computesAll, int most)
+        SqliteConnection connection,
+        string check,
+        bool isStrict,
+        bool opensAll,
+        bool computesAll,
+        int most
+    )
     {
         connection.Execute("PRAGMA ignore_check_constraints=ON");
         try
@@ -81,10 +85,18 @@ internal static class IntegrityCheck
             // Since SQLite 3.44 the pragma opens all virtual tables, and an FTS4 index cannot be opened if the table
             // that defines its columns was dropped. So check the other tables one at a time. Skip names that start with
             // a digit, which could be parsed as the error limit.
-            return [.. TableShape.Column(connection, "SELECT name FROM sqlite_master WHERE type='table' AND rootpage>0 AND name NOT GLOB '[0-9]*' UNION ALL SELECT 'sqlite_master'")
-                .SelectMany(table => ReadTable(
-                    connection, $"{check}({TableShape.Quoted(table)})", isStrict, computesAll, most))
-                .Take(most)];
+            return
+            [
+                .. TableShape
+                    .Column(
+                        connection,
+                        "SELECT name FROM sqlite_master WHERE type='table' AND rootpage>0 AND name NOT GLOB '[0-9]*' UNION ALL SELECT 'sqlite_master'"
+                    )
+                    .SelectMany(table =>
+                        ReadTable(connection, $"{check}({TableShape.Quoted(table)})", isStrict, computesAll, most)
+                    )
+                    .Take(most),
+            ];
         }
         finally
         {
@@ -95,7 +107,12 @@ internal static class IntegrityCheck
     // The check evaluates generated columns, and an expression such as json_type(a, 'no path') may fail for a row. That
     // is an error when the column is read, but not corruption.
     private static List<string> ReadTable(
-        SqliteConnection connection, string check, bool isStrict, bool computesAll, int most)
+        SqliteConnection connection,
+        string check,
+        bool isStrict,
+        bool computesAll,
+        int most
+    )
     {
         try
         {
@@ -117,8 +134,11 @@ internal static class IntegrityCheck
             while (faults.Count < most && lines.StepOrThrow())
             {
                 string line = Encoding.UTF8.GetString(lines.Bytes(0));
-                if (line != "ok" && !line.StartsWith("NULL value in ", StringComparison.Ordinal)
-                    && (!IsFullTextFault(line) || (isStrict && !IsOfOtherContent(connection, line))))
+                if (
+                    line != "ok"
+                    && !line.StartsWith("NULL value in ", StringComparison.Ordinal)
+                    && (!IsFullTextFault(line) || (isStrict && !IsOfOtherContent(connection, line)))
+                )
                 {
                     faults.Add(line);
                 }
@@ -135,5 +155,7 @@ internal static class IntegrityCheck
     }
 
     private static bool IsOfOtherContent(SqliteConnection connection, string line) =>
-        DumpedTable.ReadAll(connection).Exists(table => table.Virtual?.Content is not null && IsFullTextFault(line, table));
+        DumpedTable
+            .ReadAll(connection)
+            .Exists(table => table.Virtual?.Content is not null && IsFullTextFault(line, table));
 }

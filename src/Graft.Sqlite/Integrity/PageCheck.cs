@@ -14,8 +14,8 @@ internal static class PageCheck
     /// <param name="connection">The database, with no open transaction. Its file is not modified.</param>
     /// <exception cref="SqliteException">The check could not be run.</exception>
     internal static string? FindMissed(SqliteConnection connection) =>
-        IsWhole(connection) ? null
-
+        IsWhole(connection)
+            ? null
             // Check the free list alone first: if it is corrupt, the transaction may fail with a less specific error.
             : IntegrityCheck.Verdict(connection, $"{Check}(sqlite_master)")
                 ?? connection.WithSecond(second => FindWithoutViews(connection, second));
@@ -84,7 +84,8 @@ internal static class PageCheck
         // This deletes triggers too, because some are on views.
         connection.Execute(
             "PRAGMA writable_schema=ON; DELETE FROM sqlite_master WHERE ifnull(rootpage, 0)=0; "
-            + "PRAGMA writable_schema=RESET");
+                + "PRAGMA writable_schema=RESET"
+        );
         return IntegrityCheck.Verdict(connection, Check);
     }
 }

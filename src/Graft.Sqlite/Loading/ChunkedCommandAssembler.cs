@@ -15,7 +15,8 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
     // number.
     private const long PartsPerCommand = 1 << 16;
     private const string OfPlace = "FROM _graft_load WHERE offset BETWEEN ?1 AND ?2";
-    private const string Gone = "the parts of this request aren't there any more: it took too long, or other data were loaded; send it again";
+    private const string Gone =
+        "the parts of this request aren't there any more: it took too long, or other data were loaded; send it again";
 
     /// <summary>Registers a command that will arrive in parts.</summary>
     /// <returns>The reason for rejecting it; null if it is accepted.</returns>
@@ -27,7 +28,12 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
         }
 
         (long total, long own) = (size, size);
-        foreach (string setting in TableShape.Column(session.Connection, $"SELECT name FROM _graft_setting WHERE name LIKE '{SettingPrefix}%' ORDER BY name"))
+        foreach (
+            string setting in TableShape.Column(
+                session.Connection,
+                $"SELECT name FROM _graft_setting WHERE name LIKE '{SettingPrefix}%' ORDER BY name"
+            )
+        )
         {
             long place = long.Parse(setting.AsSpan(SettingPrefix.Length), CultureInfo.InvariantCulture);
             (long announced, long expiry, string other) = Read(place)!.Value;
@@ -51,7 +57,13 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
             return "as many large requests are on their way as may be; try again shortly";
         }
 
-        session.SetSetting(NameOf((long)at.Index.Value), string.Create(CultureInfo.InvariantCulture, $"{size} {at.Time.ToUnixTimeSeconds() + LifetimeSeconds} {user}"));
+        session.SetSetting(
+            NameOf((long)at.Index.Value),
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{size} {at.Time.ToUnixTimeSeconds() + LifetimeSeconds} {user}"
+            )
+        );
         return null;
     }
 
@@ -93,7 +105,8 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
             {
                 return string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{sent} of {announced.Size} bytes of the request have arrived; send it again");
+                    $"{sent} of {announced.Size} bytes of the request have arrived; send it again"
+                );
             }
         }
 
@@ -113,8 +126,12 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
 
     internal void Forget(long place)
     {
-        session.Connection.Execute(string.Create(
-            CultureInfo.InvariantCulture, $"DELETE FROM _graft_load WHERE offset BETWEEN {OffsetOf(place)} AND {OffsetOf(place) + PartsPerCommand - 1}"));
+        session.Connection.Execute(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"DELETE FROM _graft_load WHERE offset BETWEEN {OffsetOf(place)} AND {OffsetOf(place) + PartsPerCommand - 1}"
+            )
+        );
         session.DeleteSetting(NameOf(place));
     }
 
@@ -129,7 +146,8 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
     private static long OffsetOf(long place) => -place * PartsPerCommand;
 
     private (long Size, long Expiry, string User)? Read(long place) =>
-        place <= long.MaxValue / PartsPerCommand && session.Setting(NameOf(place))?.Split(' ', 3) is [var size, var expiry, var user]
+        place <= long.MaxValue / PartsPerCommand
+        && session.Setting(NameOf(place))?.Split(' ', 3) is [var size, var expiry, var user]
             ? (long.Parse(size, CultureInfo.InvariantCulture), long.Parse(expiry, CultureInfo.InvariantCulture), user)
             : null;
 }

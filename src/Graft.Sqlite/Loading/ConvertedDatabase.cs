@@ -18,7 +18,8 @@ internal sealed class ConvertedDatabase : PlainStream
     private readonly string _path;
     private readonly IDiskFile _file;
 
-    private ConvertedDatabase(Generations files, string path) => (_files, _path, _file) = (files, path, files.Open(path));
+    private ConvertedDatabase(Generations files, string path) =>
+        (_files, _path, _file) = (files, path, files.Open(path));
 
     public override bool CanRead => true;
 
@@ -41,7 +42,12 @@ internal sealed class ConvertedDatabase : PlainStream
     /// <exception cref="SqliteException">A SQLite error local to this node.</exception>
     /// <exception cref="DiskException">A disk error on this node.</exception>
     internal static async ValueTask<(ConvertedDatabase? Converted, string? Refusal)> MakeAsync(
-        Stream source, ConnectionFactory factory, Generations files, SqliteWorker worker, CancellationToken cancellation)
+        Stream source,
+        ConnectionFactory factory,
+        Generations files,
+        SqliteWorker worker,
+        CancellationToken cancellation
+    )
     {
         byte[] head = new byte[OwnPages.HeaderBytes];
         int count = await source.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, cancellation);
@@ -114,14 +120,23 @@ internal sealed class ConvertedDatabase : PlainStream
         base.Dispose(disposing);
     }
 
-    private static async ValueTask CopyAsync(Stream source, Generations files, string path, CancellationToken cancellation)
+    private static async ValueTask CopyAsync(
+        Stream source,
+        Generations files,
+        string path,
+        CancellationToken cancellation
+    )
     {
         byte[] buffer = ArrayPool<byte>.Shared.Rent(CopyBytes);
         try
         {
             using IDiskFile file = files.CreateImage(path);
             int count;
-            for (long offset = 0; (count = await source.ReadAsync(buffer.AsMemory(0, CopyBytes), cancellation)) > 0; offset += count)
+            for (
+                long offset = 0;
+                (count = await source.ReadAsync(buffer.AsMemory(0, CopyBytes), cancellation)) > 0;
+                offset += count
+            )
             {
                 file.Write(buffer.AsSpan(0, count), offset);
             }

@@ -39,10 +39,17 @@ public sealed class DatabaseFile : IDisposable
         try
         {
             // Open read-write although nothing is written: a read-only connection cannot recover a WAL.
-            connection = SqliteConnection.Open(SqliteLibrary.Load(library), Path.GetFullPath(path), OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);
+            connection = SqliteConnection.Open(
+                SqliteLibrary.Load(library),
+                Path.GetFullPath(path),
+                OpenFlags.ReadWrite | OpenFlags.NoMutex,
+                vfs: null
+            );
 
             // Don't trust a foreign schema to call functions. The SELECT is the first read of the file.
-            connection.Execute("PRAGMA trusted_schema=OFF; PRAGMA query_only=ON; PRAGMA busy_timeout=5000; SELECT count(*) FROM sqlite_master");
+            connection.Execute(
+                "PRAGMA trusted_schema=OFF; PRAGMA query_only=ON; PRAGMA busy_timeout=5000; SELECT count(*) FROM sqlite_master"
+            );
             return new DatabaseFile(connection);
         }
         catch (Exception failed) when (failed is SqliteException or SqliteLibraryException)
@@ -95,7 +102,11 @@ public sealed class DatabaseFile : IDisposable
         try
         {
             using SqliteConnection connection = SqliteConnection.Open(
-                SqliteLibrary.Load(library), Path.GetFullPath(path), OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, vfs: null);
+                SqliteLibrary.Load(library),
+                Path.GetFullPath(path),
+                OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex,
+                vfs: null
+            );
 
             // Without a journal, ROLLBACK is undefined (https://sqlite.org/pragma.html#pragma_journal_mode), and a dump
             // of a corrupt database ends with one.
@@ -109,7 +120,9 @@ public sealed class DatabaseFile : IDisposable
 
             if (!connection.IsAutocommit)
             {
-                throw new DatabaseFileException("the text begins a transaction and doesn't end it: it may have been cut short");
+                throw new DatabaseFileException(
+                    "the text begins a transaction and doesn't end it: it may have been cut short"
+                );
             }
 
             return connection.HasUsedLocalTime;
@@ -144,10 +157,14 @@ public sealed class DatabaseFile : IDisposable
     /// </summary>
     /// <exception cref="DatabaseFileException">The file could not be read.</exception>
     /// <remarks>A virtual table whose source table was dropped is reported with zero rows.</remarks>
-    public IReadOnlyList<DatabaseTable> CountRows() => Wrap(() => DumpedTable.ReadAll(_connection)
-        .Select(table => new DatabaseTable(RawText.Readable(table.Name), RowsOf(table)))
-        .OrderBy(static table => table.Name, StringComparer.Ordinal)
-        .ToArray());
+    public IReadOnlyList<DatabaseTable> CountRows() =>
+        Wrap(() =>
+            DumpedTable
+                .ReadAll(_connection)
+                .Select(table => new DatabaseTable(RawText.Readable(table.Name), RowsOf(table)))
+                .OrderBy(static table => table.Name, StringComparer.Ordinal)
+                .ToArray()
+        );
 
     /// <summary>
     /// Copies a consistent snapshot of the database, including the contents of its WAL. Unless the database is in WAL
@@ -158,34 +175,39 @@ public sealed class DatabaseFile : IDisposable
     /// <exception cref="DatabaseFileException">
     /// The database could not be read, or the copy could not be written.
     /// </exception>
-    public void CopyTo(string path) => Wrap(() =>
-    {
-        using SqliteConnection copy = SqliteConnection.Open(
-            _connection.Library, Path.GetFullPath(path), OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, vfs: null);
+    public void CopyTo(string path) =>
+        Wrap(() =>
+        {
+            using SqliteConnection copy = SqliteConnection.Open(
+                _connection.Library,
+                Path.GetFullPath(path),
+                OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex,
+                vfs: null
+            );
 
-        // Hold a read transaction so that other connections' commits do not restart the copy.
-        _connection.Execute("BEGIN; SELECT count(*) FROM sqlite_master");
-        try
-        {
-            DatabaseCopy.Copy(_connection, copy, CancellationToken.None);
-        }
-        finally
-        {
-            _connection.Execute("COMMIT");
-        }
+            // Hold a read transaction so that other connections' commits do not restart the copy.
+            _connection.Execute("BEGIN; SELECT count(*) FROM sqlite_master");
+            try
+            {
+                DatabaseCopy.Copy(_connection, copy, CancellationToken.None);
+            }
+            finally
+            {
+                _connection.Execute("COMMIT");
+            }
 
-        copy.Execute("PRAGMA journal_mode=DELETE");
-        try
-        {
-            IndexRepair.FindReason(copy, builds: true, out _);
-        }
-        catch (SqliteException unread) when (!ErrorClass.IsNodeLocal(unread.Code))
-        {
-            // A later check of the copy reports this error.
-        }
+            copy.Execute("PRAGMA journal_mode=DELETE");
+            try
+            {
+                IndexRepair.FindReason(copy, builds: true, out _);
+            }
+            catch (SqliteException unread) when (!ErrorClass.IsNodeLocal(unread.Code))
+            {
+                // A later check of the copy reports this error.
+            }
 
-        return true;
-    });
+            return true;
+        });
 
     /// <summary>
     /// Writes the database as SQL: tables and their rows, with parent tables before their children, followed by
@@ -208,7 +230,10 @@ public sealed class DatabaseFile : IDisposable
             var dump = new SqlDump(_connection, tables, text);
             if (dump.FindUnknown() is { } unknown)
             {
-                string known = string.Join(", ", DumpedTable.ReadAll(_connection).Select(static table => RawText.Readable(table.Name)));
+                string known = string.Join(
+                    ", ",
+                    DumpedTable.ReadAll(_connection).Select(static table => RawText.Readable(table.Name))
+                );
                 throw new ArgumentException($"there is no table '{unknown}'; there are: {known}", nameof(tables));
             }
 
@@ -216,16 +241,18 @@ public sealed class DatabaseFile : IDisposable
             using IEnumerator<bool> statements = dump.Write().GetEnumerator();
             for (bool goesOn = true; goesOn; text.ResetWrittenCount())
             {
-                while ((goesOn = statements.MoveNext()) && text.WrittenCount < ChunkBytes)
-                {
-                }
+                while ((goesOn = statements.MoveNext()) && text.WrittenCount < ChunkBytes) { }
 
                 // Each chunk ends at a statement boundary, so no character is split.
                 isReplaced |= !Utf8.IsValid(text.WrittenSpan);
                 output.Write(Encoding.UTF8.GetString(text.WrittenSpan));
             }
 
-            return (IReadOnlyList<string>)(isReplaced ? [.. dump.Omitted, "letters of the schema that aren't UTF-8; the rows have theirs"] : dump.Omitted);
+            return (IReadOnlyList<string>)(
+                isReplaced
+                    ? [.. dump.Omitted, "letters of the schema that aren't UTF-8; the rows have theirs"]
+                    : dump.Omitted
+            );
         });
     }
 
@@ -239,7 +266,8 @@ public sealed class DatabaseFile : IDisposable
             using SqliteStatement count = RawText.Prepare(_connection, $"SELECT count(*) FROM main.{table.Quoted}");
             return count.StepOrThrow() ? count.Integer(0) : 0;
         }
-        catch (SqliteException failed) when (table.Virtual is not null && ResultCode.Primary(failed.Code) == ResultCode.Error)
+        catch (SqliteException failed)
+            when (table.Virtual is not null && ResultCode.Primary(failed.Code) == ResultCode.Error)
         {
             return 0;
         }

@@ -9,7 +9,8 @@ internal static class LoadedDatabase
 {
     // SQLite creates these tables if it was built with SQLITE_ENABLE_STAT4, which is common on developer machines.
     // Other builds ignore them when planning.
-    private const string OtherStatistics = "SELECT name FROM sqlite_master WHERE type='table' AND name LIKE 'sqlite\\_stat_' ESCAPE '\\' AND name<>'sqlite_stat1'";
+    private const string OtherStatistics =
+        "SELECT name FROM sqlite_master WHERE type='table' AND name LIKE 'sqlite\\_stat_' ESCAPE '\\' AND name<>'sqlite_stat1'";
 
     /// <summary>Checks and converts a file.</summary>
     /// <param name="factory">Opens the file.</param>
@@ -21,7 +22,11 @@ internal static class LoadedDatabase
     /// </returns>
     /// <exception cref="SqliteException">An error local to this node.</exception>
     internal static string? Prepare(
-        ConnectionFactory factory, Generations files, string path, Interruption? interruption = null)
+        ConnectionFactory factory,
+        Generations files,
+        string path,
+        Interruption? interruption = null
+    )
     {
         if (!HasHeader(files, path))
         {
@@ -33,9 +38,12 @@ internal static class LoadedDatabase
             string? why = Convert(factory, files, path, interruption);
 
             // SQLite may report a failed read as corruption, and then only this node would reject the database.
-            return !factory.SawFailure ? why
+            return !factory.SawFailure
+                ? why
                 : throw new SqliteException(
-                    ResultCode.InputOutput, "A call to a file failed while a database was read.");
+                    ResultCode.InputOutput,
+                    "A call to a file failed while a database was read."
+                );
         }
         catch (SqliteException failed) when (!ErrorClass.IsNodeLocal(failed.Code) && !factory.SawFailure)
         {
@@ -66,7 +74,11 @@ internal static class LoadedDatabase
     }
 
     private static string? Convert(
-        ConnectionFactory factory, Generations files, string path, Interruption? interruption)
+        ConnectionFactory factory,
+        Generations files,
+        string path,
+        Interruption? interruption
+    )
     {
         string copy = files.NewImage();
 
@@ -129,32 +141,37 @@ internal static class LoadedDatabase
     internal static string? Refuse(SqliteConnection loaded, SqlRules rules, bool builds, out bool hasBuilt)
     {
         hasBuilt = false;
-        string? fault = rules.ComparesIndexes ? IndexRepair.FindReason(loaded, builds, out hasBuilt)
+        string? fault =
+            rules.ComparesIndexes ? IndexRepair.FindReason(loaded, builds, out hasBuilt)
             : IntegrityCheck.EarlierVerdict(loaded, opensAll: !rules.LeavesUnopenedIndexes) is { } verdict
                 ? $"the database is damaged: {verdict}"
             : null;
         fault ??= rules.ComparesIndexes ? WhyNotReadAgain(loaded) : null;
         string encoding = loaded.Scalar("PRAGMA encoding") ?? string.Empty;
         return fault is not null ? fault
-            : encoding != "UTF-8" ? $"the database is encoded as {encoding}, and here it has to be UTF-8; dump it as SQL and load that"
-            : loaded.Scalar("SELECT name FROM sqlite_master WHERE name LIKE '\\_graft\\_%' ESCAPE '\\'") is { } own ? $"{Refusals.Own}, and the database has {own}; make a backup of it, which has none"
+            : encoding != "UTF-8"
+                ? $"the database is encoded as {encoding}, and here it has to be UTF-8; dump it as SQL and load that"
+            : loaded.Scalar("SELECT name FROM sqlite_master WHERE name LIKE '\\_graft\\_%' ESCAPE '\\'") is { } own
+                ? $"{Refusals.Own}, and the database has {own}; make a backup of it, which has none"
             : !rules.LeavesOutStatistics && loaded.Scalar(OtherStatistics) is { } statistics
                 ? $"the database has {statistics}, statistics that not every SQLite has; drop the table first"
-            : WriterSession.HasTooManyObjects(loaded)
-                ? Refusals.TooManyObjects
+            : WriterSession.HasTooManyObjects(loaded) ? Refusals.TooManyObjects
             : new SchemaCosts(SchemaObject.ReadAll(loaded), rules.ReadsAsSqlite, rules.BoundsEstimates).Worst
-                > SqlRequest.StepBudgetMax
+            > SqlRequest.StepBudgetMax
                 ? Refusals.CostlyView
-            : SchemaObject.ReadAll(loaded)
+            : SchemaObject
+                .ReadAll(loaded)
                 .Select(one => UnmeteredCallDetector.WhyNot(one.Sql, rules, rules.ReadsAsSqlite))
-                .FirstOrDefault(static why => why is not null) is { } unpriced
+                .FirstOrDefault(static why => why is not null)
+                is { } unpriced
                 ? unpriced
             : rules.ReservesPragmaNames && PragmaNames.FindConflict(SchemaObject.ReadAll(loaded)) is { } reserved
                 ? reserved
             : rules.RejectsKeysToOwnTables && OwnTableReferences.Find(loaded, SchemaObject.ReadAll(loaded)) is { } key
                 ? key
             : ForeignModule(loaded, rules) is { } module ? Refusals.Module(module)
-            : TableWithLastRowId(loaded) is { } table ? $"the table {table} has a row with the highest rowid, {long.MaxValue.ToString(CultureInfo.InvariantCulture)}, behind which rowids are chosen at random; give it another"
+            : TableWithLastRowId(loaded) is { } table
+                ? $"the table {table} has a row with the highest rowid, {long.MaxValue.ToString(CultureInfo.InvariantCulture)}, behind which rowids are chosen at random; give it another"
             : null;
     }
 
@@ -184,7 +201,9 @@ internal static class LoadedDatabase
 
     private static string? ForeignModule(SqliteConnection loaded, SqlRules rules)
     {
-        using SqliteStatement tables = loaded.Prepare("SELECT sql FROM sqlite_master WHERE type='table' AND sql LIKE 'CREATE VIRTUAL%'");
+        using SqliteStatement tables = loaded.Prepare(
+            "SELECT sql FROM sqlite_master WHERE type='table' AND sql LIKE 'CREATE VIRTUAL%'"
+        );
         while (tables.StepOrThrow())
         {
             string module = Modules.Of(Encoding.UTF8.GetString(tables.Bytes(0)), rules);
@@ -200,7 +219,11 @@ internal static class LoadedDatabase
     private static string? TableWithLastRowId(SqliteConnection loaded)
     {
         var names = new List<string>();
-        using (SqliteStatement tables = loaded.Prepare("SELECT name FROM sqlite_master WHERE type='table' AND sql NOT LIKE 'CREATE VIRTUAL%'"))
+        using (
+            SqliteStatement tables = loaded.Prepare(
+                "SELECT name FROM sqlite_master WHERE type='table' AND sql NOT LIKE 'CREATE VIRTUAL%'"
+            )
+        )
         {
             while (tables.StepOrThrow())
             {
@@ -210,8 +233,13 @@ internal static class LoadedDatabase
 
         foreach (string name in names)
         {
-            if (TableShape.RowIdOf(loaded, name) is { } rowId
-                && loaded.Scalar($"SELECT 1 FROM main.{TableShape.Quoted(name)} WHERE {rowId}={long.MaxValue.ToString(CultureInfo.InvariantCulture)}") is not null)
+            if (
+                TableShape.RowIdOf(loaded, name) is { } rowId
+                && loaded.Scalar(
+                    $"SELECT 1 FROM main.{TableShape.Quoted(name)} WHERE {rowId}={long.MaxValue.ToString(CultureInfo.InvariantCulture)}"
+                )
+                    is not null
+            )
             {
                 return name;
             }

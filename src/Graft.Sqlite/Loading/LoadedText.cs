@@ -57,7 +57,14 @@ internal sealed class LoadedText(WriterSession session)
         while (_end < wanted && !_isAtEnd)
         {
             // Leave no statement open, because it would block statements that change tables.
-            using (SqliteStatement piece = session.Connection.Prepare(string.Create(CultureInfo.InvariantCulture, $"SELECT bytes, offset FROM _graft_load WHERE offset>{_read} ORDER BY offset LIMIT 1")))
+            using (
+                SqliteStatement piece = session.Connection.Prepare(
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"SELECT bytes, offset FROM _graft_load WHERE offset>{_read} ORDER BY offset LIMIT 1"
+                    )
+                )
+            )
             {
                 if (!piece.StepOrThrow())
                 {
@@ -76,7 +83,9 @@ internal sealed class LoadedText(WriterSession session)
                 _read = piece.Integer(1);
             }
 
-            session.Connection.Execute(string.Create(CultureInfo.InvariantCulture, $"DELETE FROM _graft_load WHERE offset={_read}"));
+            session.Connection.Execute(
+                string.Create(CultureInfo.InvariantCulture, $"DELETE FROM _graft_load WHERE offset={_read}")
+            );
 
             // Keep this delete out of the client's total_changes().
             session.Hooks.Uncount(1);

@@ -45,8 +45,7 @@ internal sealed class PreparedLoad : IDisposable
         {
             // Without an interrupt, checking a large database would block the writer for minutes.
             _interruption.Request();
-        }
-        while (!_done.Wait(InterruptInterval));
+        } while (!_done.Wait(InterruptInterval));
 
         _reader.Dispose();
         _done.Dispose();

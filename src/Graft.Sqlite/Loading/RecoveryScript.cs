@@ -35,10 +35,13 @@ internal sealed class RecoveryScript
         var triggers = new List<Trigger>();
 
         // In the order of their creation, which decides the order in which SQLite runs triggers. Tables come first.
-        using (SqliteStatement read = RawText.Prepare(
-            copy,
-            "SELECT type='trigger', name, tbl_name, sql, rootpage FROM main.sqlite_master "
-            + $"WHERE type IN ('table','trigger') AND {OfUser} ORDER BY type, rowid"))
+        using (
+            SqliteStatement read = RawText.Prepare(
+                copy,
+                "SELECT type='trigger', name, tbl_name, sql, rootpage FROM main.sqlite_master "
+                    + $"WHERE type IN ('table','trigger') AND {OfUser} ORDER BY type, rowid"
+            )
+        )
         {
             while (read.StepOrThrow())
             {
@@ -59,7 +62,8 @@ internal sealed class RecoveryScript
         // A new trigger, foreign key or ON CONFLICT clause would have effects that weren't planned.
         _schemaGuard = Guard(
             $"EXISTS (SELECT 1 FROM sqlite_master WHERE type IN ('table','trigger') AND {OfUser} "
-            + $"AND sql NOT IN ({string.Join(',', definitions)}))");
+                + $"AND sql NOT IN ({string.Join(',', definitions)}))"
+        );
         _triggers = triggers.ToLookup(static trigger => trigger.Table, StringComparer.Ordinal);
         foreach (IGrouping<string, Trigger> table in _triggers)
         {
@@ -76,9 +80,10 @@ internal sealed class RecoveryScript
         _triggers[table].Any(static trigger => trigger.Replacement is not null);
 
     /// <summary>The triggers of a table whose writes the script suspends.</summary>
-    internal IEnumerable<string> SuspendedOn(string table) => _triggers[table]
-        .Where(trigger => trigger.HasWrites && _written.Contains(table))
-        .Select(static trigger => RawText.Readable(trigger.Name));
+    internal IEnumerable<string> SuspendedOn(string table) =>
+        _triggers[table]
+            .Where(trigger => trigger.HasWrites && _written.Contains(table))
+            .Select(static trigger => RawText.Readable(trigger.Name));
 
     /// <summary>Appends statements.</summary>
     /// <param name="sql">The statements.</param>
@@ -113,8 +118,13 @@ internal sealed class RecoveryScript
     private IEnumerable<Trigger> Replaced(string table) =>
         _triggers[table].Any(static trigger => trigger.Replacement != trigger.Sql) ? _triggers[table] : [];
 
-    private string Suspend(string table) => string.Concat(Replaced(table).Select(
-        static trigger => trigger.Replacement is null ? trigger.Drop : $"{trigger.Drop}{trigger.Replacement};\n"));
+    private string Suspend(string table) =>
+        string.Concat(
+            Replaced(table)
+                .Select(static trigger =>
+                    trigger.Replacement is null ? trigger.Drop : $"{trigger.Drop}{trigger.Replacement};\n"
+                )
+        );
 
     private void Write(string raw) => _output.Write(Encoding.Latin1.GetBytes(raw));
 

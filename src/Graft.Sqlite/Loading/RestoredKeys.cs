@@ -190,14 +190,22 @@ internal sealed class RestoredKeys(SqliteConnection connection, bool renumbers)
     {
         string name = RawText.Key(rows.Columns[key]);
         int[] own =
-            [key, .. rows.References.Where(to => to.Parent == rows.Name && to.Key == name).Select(to => to.Column)];
+        [
+            key,
+            .. rows.References.Where(to => to.Parent == rows.Name && to.Key == name).Select(to => to.Column),
+        ];
         int[] others = [.. Enumerable.Range(0, rows.Columns.Length).Except(own)];
         if (others.Length > 0)
         {
             string indexed = string.Join(
-                ',', others.Take(IndexedMax).Select(column => $"{rows.Columns[column]} COLLATE BINARY"));
-            connection.Execute(Encoding.Latin1.GetBytes(
-                $"CREATE INDEX main.{TableShape.Quoted($"_back_{rows.Name}")} ON {rows.Table}({indexed})"));
+                ',',
+                others.Take(IndexedMax).Select(column => $"{rows.Columns[column]} COLLATE BINARY")
+            );
+            connection.Execute(
+                Encoding.Latin1.GetBytes(
+                    $"CREATE INDEX main.{TableShape.Quoted($"_back_{rows.Name}")} ON {rows.Table}({indexed})"
+                )
+            );
         }
 
         return others;
@@ -212,11 +220,14 @@ internal sealed class RestoredKeys(SqliteConnection connection, bool renumbers)
         }
 
         string same = string.Join(
-            " AND ", others.Select(column => $"n.{rows.Columns[column]} IS {row[column]} COLLATE BINARY"));
+            " AND ",
+            others.Select(column => $"n.{rows.Columns[column]} IS {row[column]} COLLATE BINARY")
+        );
         using SqliteStatement found = RawText.Prepare(
             connection,
             $"SELECT n.{rows.Columns[at]} FROM main.{rows.Table} AS n WHERE {same} AND NOT EXISTS (SELECT 1 FROM "
-            + $"{RowComparison.After}.{rows.Table} AS a WHERE a.{rows.Columns[at]} IS n.{rows.Columns[at]})");
+                + $"{RowComparison.After}.{rows.Table} AS a WHERE a.{rows.Columns[at]} IS n.{rows.Columns[at]})"
+        );
         while (found.StepOrThrow())
         {
             string key = SqlLiteral.Of(found, 0);

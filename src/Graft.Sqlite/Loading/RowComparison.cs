@@ -83,7 +83,8 @@ internal sealed class RowComparison
         string.Join(" AND ", Keys.Select(key => $"{prefix}{key} IS {values[Array.IndexOf(Columns, key)]}"));
 
     /// <summary>The condition that a row has exactly these values. SQLite finds it by its key.</summary>
-    internal string HasRow(string[] values) => $"{HasKey(values)} AND "
+    internal string HasRow(string[] values) =>
+        $"{HasKey(values)} AND "
         + string.Join(" AND ", Columns.Select((column, at) => $"{column} IS {values[at]} COLLATE BINARY"));
 
     /// <summary>A text that identifies a row among those of all tables.</summary>
@@ -100,7 +101,8 @@ internal sealed class RowComparison
         (string Name, long Key)[] after = ColumnsOf(connection, After, table.Name);
         (string Name, long Key)[] now = ColumnsOf(connection, "main", table.Name);
         string sqlNow = SqlNow(connection, table);
-        omission = after.Length == 0 ? "the write has dropped the table"
+        omission =
+            after.Length == 0 ? "the write has dropped the table"
             : sqlNow.Length == 0 ? "the table isn't there any more"
             : null;
         if (omission is not null)
@@ -111,18 +113,13 @@ internal sealed class RowComparison
         string[] columns =
         [
             .. from column in before
-               let key = RawText.Key(column.Name)
-               where Array.Exists(after, other => RawText.Key(other.Name) == key)
-                   && Array.Exists(now, other => RawText.Key(other.Name) == key)
-               select column.Name,
+            let key = RawText.Key(column.Name)
+            where
+                Array.Exists(after, other => RawText.Key(other.Name) == key)
+                && Array.Exists(now, other => RawText.Key(other.Name) == key)
+            select column.Name,
         ];
-        string[] keys =
-        [
-            .. from column in before
-               where column.Key > 0
-               orderby column.Key
-               select column.Name,
-        ];
+        string[] keys = [.. from column in before where column.Key > 0 orderby column.Key select column.Name];
         if (keys.Except(columns, StringComparer.Ordinal).Any())
         {
             omission = "it has another primary key now";
@@ -138,14 +135,17 @@ internal sealed class RowComparison
             };
         }
 
-        string? rowId = Array.Find(
-            RowIdNames, name => !before.Concat(now).Any(column => RawText.Key(column.Name) == name));
+        string? rowId = Array.Find(RowIdNames, name =>
+            !before.Concat(now).Any(column => RawText.Key(column.Name) == name)
+        );
         omission = rowId is null ? "it has no key by which rows can be compared" : null;
-        return rowId is null ? null : new(table, [rowId], [rowId, .. quoted], sqlNow)
-        {
-            HasHiddenKey = true,
-            References = ReferencesOf(connection, table, [rowId, .. quoted]),
-        };
+        return rowId is null
+            ? null
+            : new(table, [rowId], [rowId, .. quoted], sqlNow)
+            {
+                HasHiddenKey = true,
+                References = ReferencesOf(connection, table, [rowId, .. quoted]),
+            };
     }
 
     // The table may have been rebuilt since the write, with other constraints.
@@ -154,13 +154,17 @@ internal sealed class RowComparison
         using SqliteStatement read = RawText.Prepare(
             connection,
             "SELECT sql FROM main.sqlite_master "
-            + $"WHERE type='table' AND name={SqlLiteral.Of(table.Name)} COLLATE NOCASE");
+                + $"WHERE type='table' AND name={SqlLiteral.Of(table.Name)} COLLATE NOCASE"
+        );
         return read.StepOrThrow() ? RawText.Of(read, 0) : "";
     }
 
     // A composite foreign key has one element for each of its columns.
     private static (int Column, string Parent, string Key)[] ReferencesOf(
-        SqliteConnection connection, DumpedTable table, string[] columns)
+        SqliteConnection connection,
+        DumpedTable table,
+        string[] columns
+    )
     {
         var found = new List<(int, string, string)>();
         using SqliteStatement read = RawText.Prepare(connection, $"PRAGMA {Before}.foreign_key_list({table.Quoted})");
@@ -171,8 +175,10 @@ internal sealed class RowComparison
             (long position, string parent) = (read.Integer(1), RawText.Of(read, 2));
 
             // Without a column list, a foreign key refers to the primary key.
-            string? to = read.Type(4) != SqlValueKind.Null ? RawText.Of(read, 4)
-                : Array.Find(ColumnsOf(connection, Before, parent), key => key.Key == position + 1).Name;
+            string? to =
+                read.Type(4) != SqlValueKind.Null
+                    ? RawText.Of(read, 4)
+                    : Array.Find(ColumnsOf(connection, Before, parent), key => key.Key == position + 1).Name;
             if (column >= 0 && to is not null)
             {
                 found.Add((column, RawText.Key(parent), RawText.Key(TableShape.Quoted(to))));
@@ -187,7 +193,9 @@ internal sealed class RowComparison
     {
         var columns = new List<(string, long)>();
         using SqliteStatement read = RawText.Prepare(
-            connection, $"PRAGMA {database}.table_xinfo({TableShape.Quoted(table)})");
+            connection,
+            $"PRAGMA {database}.table_xinfo({TableShape.Quoted(table)})"
+        );
         while (read.StepOrThrow())
         {
             if (read.Integer(6) == 0)

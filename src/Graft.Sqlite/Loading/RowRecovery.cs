@@ -24,8 +24,14 @@ internal static class RowRecovery
     /// <returns>The tables that the write has changed.</returns>
     /// <exception cref="DatabaseFileException">A file can't be read.</exception>
     internal static IReadOnlyList<RecoveredTable> Write(
-        string before, string after, string now, bool enforcesKeys, Stream sql, bool renumbers = false,
-        string? library = null)
+        string before,
+        string after,
+        string now,
+        bool enforcesKeys,
+        Stream sql,
+        bool renumbers = false,
+        string? library = null
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(before);
         ArgumentException.ThrowIfNullOrEmpty(after);
@@ -40,8 +46,9 @@ internal static class RowRecovery
             connection.Execute("PRAGMA trusted_schema=OFF; PRAGMA synchronous=OFF");
             connection.Execute($"ATTACH {Literal(before)} AS {RowComparison.Before}");
             connection.Execute($"ATTACH {Literal(after)} AS {RowComparison.After}");
-            connection.Execute(string.Create(
-                CultureInfo.InvariantCulture, $"PRAGMA foreign_keys={(enforcesKeys ? 1 : 0)}; BEGIN"));
+            connection.Execute(
+                string.Create(CultureInfo.InvariantCulture, $"PRAGMA foreign_keys={(enforcesKeys ? 1 : 0)}; BEGIN")
+            );
             long start = sql.Position;
             IReadOnlyList<RecoveredTable> found = Plan();
             if (TryCommit(connection))
@@ -56,8 +63,9 @@ internal static class RowRecovery
             return Plan();
 
             IReadOnlyList<RecoveredTable> Plan() =>
-                new RowWriter(connection, renumbers, new RecoveryScript(connection, sql)).Write(
-                    [.. tables.Where(static table => table.Virtual is null)]);
+                new RowWriter(connection, renumbers, new RecoveryScript(connection, sql)).Write([
+                    .. tables.Where(static table => table.Virtual is null),
+                ]);
         }
         catch (Exception failed) when (failed is SqliteException or SqliteLibraryException)
         {

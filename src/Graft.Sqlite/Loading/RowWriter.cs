@@ -54,8 +54,13 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
         }
 
         script.End();
-        return [.. found.Where(static table =>
-            table.Omission is not null || table.Inserted + table.Updated + table.There + table.Left + table.Added > 0)];
+        return
+        [
+            .. found.Where(static table =>
+                table.Omission is not null
+                || table.Inserted + table.Updated + table.There + table.Left + table.Added > 0
+            ),
+        ];
     }
 
     private long CountAdded(RowComparison rows)
@@ -108,7 +113,8 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
         }
 
         RowComparison rows = attempt.Rows;
-        string sql = $"INSERT {rows.OnConflict}INTO {rows.Table}({string.Join(',', rows.Columns)}) "
+        string sql =
+            $"INSERT {rows.OnConflict}INTO {rows.Table}({string.Join(',', rows.Columns)}) "
             + $"VALUES({string.Join(',', attempt.Values)});\n";
         if (TryRun(attempt, sql))
         {
@@ -167,7 +173,8 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
             bool isTaken = attempt.IsInsert && CountOf(attempt.Rows, attempt.Rows.HasKey(attempt.Values)) > 0;
             Explain(
                 attempt,
-                isTaken ? "it was written again later" : failed?.Message ?? "a trigger skips it with RAISE(IGNORE)");
+                isTaken ? "it was written again later" : failed?.Message ?? "a trigger skips it with RAISE(IGNORE)"
+            );
         }
 
         return false;
@@ -190,7 +197,7 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
     // Rows in a table may reference each other in any order, so retry until there is no more progress.
     private void RetryWaiting()
     {
-        for (int before = int.MaxValue; _waiting.Count > 0 && _waiting.Count < before;)
+        for (int before = int.MaxValue; _waiting.Count > 0 && _waiting.Count < before; )
         {
             List<Attempt> again = _waiting;
             before = again.Count;
@@ -222,10 +229,13 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
         result.Renumbered += attempt.IsRenumbered ? 1 : 0;
         if (isConditional)
         {
-            result.ConditionalRows.Add(new ConditionalRow(
-                Describe(attempt.Rows, attempt.Rows.Keys, attempt.Values),
-                $"SELECT count(*) FROM main.{attempt.Rows.Table} WHERE {attempt.Rows.HasRow(attempt.Values)}",
-                attempt.IsInsert));
+            result.ConditionalRows.Add(
+                new ConditionalRow(
+                    Describe(attempt.Rows, attempt.Rows.Keys, attempt.Values),
+                    $"SELECT count(*) FROM main.{attempt.Rows.Table} WHERE {attempt.Rows.HasRow(attempt.Values)}",
+                    attempt.IsInsert
+                )
+            );
         }
 
         if (result.SampleList.Count < SamplesMax)
@@ -240,14 +250,18 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
     private long CountOf(RowComparison rows, string condition)
     {
         using SqliteStatement count = RawText.Prepare(
-            connection, $"SELECT count(*) FROM main.{rows.Table} WHERE {condition}");
+            connection,
+            $"SELECT count(*) FROM main.{rows.Table} WHERE {condition}"
+        );
         return count.StepOrThrow() ? count.Integer(0) : 0;
     }
 
     private string[]? Find(RowComparison rows, string condition)
     {
         using SqliteStatement found = RawText.Prepare(
-            connection, $"SELECT {string.Join(',', rows.Columns)} FROM main.{rows.Table} WHERE {condition}");
+            connection,
+            $"SELECT {string.Join(',', rows.Columns)} FROM main.{rows.Table} WHERE {condition}"
+        );
         return found.StepOrThrow() ? ValuesOf(found, 0, rows.Columns.Length) : null;
     }
 
@@ -256,8 +270,12 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
 
     private static string Describe(RowComparison rows, string[] columns, string[] values)
     {
-        string text = RawText.Readable(string.Join(
-            ", ", columns.Select(column => $"{column.Trim('"')}={values[Array.IndexOf(rows.Columns, column)]}")));
+        string text = RawText.Readable(
+            string.Join(
+                ", ",
+                columns.Select(column => $"{column.Trim('"')}={values[Array.IndexOf(rows.Columns, column)]}")
+            )
+        );
         return text.Length <= SampleLengthMax ? text : $"{text[..(SampleLengthMax - 4)]} ...";
     }
 

@@ -61,11 +61,12 @@ internal sealed class StatementReader(TextReader text)
             int added = _encoder.GetBytes(_block.AsSpan(0, count), _window.AsSpan(_end), flush: _isAtEnd);
             if (_window.AsSpan(_end, added).IndexOf((byte)0) is >= 0 and var zero)
             {
-                throw new DatabaseFileException($"there is a zero byte in line {_line + _window.AsSpan(0, _end + zero).Count((byte)'\n')}, behind which SQLite reads nothing");
+                throw new DatabaseFileException(
+                    $"there is a zero byte in line {_line + _window.AsSpan(0, _end + zero).Count((byte)'\n')}, behind which SQLite reads nothing"
+                );
             }
 
             _end += added;
-        }
-        while (!_isAtEnd && _end < 2 * kept);
+        } while (!_isAtEnd && _end < 2 * kept);
     }
 }

@@ -72,8 +72,17 @@ internal sealed class TriggerText
         for (int at = 0; at < _tokens.Count; at++)
         {
             isBehindOn |= Is(at, "ON");
-            if (isBehindOn && Is(at, "BEGIN") && (IsQuery(at + 1) || Is(at + 1, "INSERT") || Is(at + 1, "REPLACE")
-                || Is(at + 1, "UPDATE") || Is(at + 1, "DELETE")))
+            if (
+                isBehindOn
+                && Is(at, "BEGIN")
+                && (
+                    IsQuery(at + 1)
+                    || Is(at + 1, "INSERT")
+                    || Is(at + 1, "REPLACE")
+                    || Is(at + 1, "UPDATE")
+                    || Is(at + 1, "DELETE")
+                )
+            )
             {
                 return at;
             }
@@ -111,6 +120,8 @@ internal sealed class TriggerText
         return copy.Append(_sql, from, _tokens[last].Start + _tokens[last].Length - from).ToString();
     }
 
-    private bool Is(int at, string word) => at >= 0 && at < _tokens.Count
+    private bool Is(int at, string word) =>
+        at >= 0
+        && at < _tokens.Count
         && Ascii.EqualsIgnoreCase(_sql.AsSpan(_tokens[at].Start, _tokens[at].Length), word);
 }

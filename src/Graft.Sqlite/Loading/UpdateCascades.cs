@@ -22,8 +22,10 @@ internal sealed class UpdateCascades
     {
         _connection = connection;
         _compared = tables.ToDictionary(static table => table.Name, StringComparer.Ordinal);
-        _byParent = (connection.Scalar("PRAGMA foreign_keys") == "1" ? ReadKeys() : [])
-            .ToLookup(static key => key.Parent, StringComparer.Ordinal);
+        _byParent = (connection.Scalar("PRAGMA foreign_keys") == "1" ? ReadKeys() : []).ToLookup(
+            static key => key.Parent,
+            StringComparer.Ordinal
+        );
     }
 
     /// <summary>Whether the undo itself has changed the row since the write.</summary>
@@ -60,8 +62,10 @@ internal sealed class UpdateCascades
             foreach (ForeignKey key in _byParent[parent.Rows.Name])
             {
                 // A generated column changes with the columns that it is computed from.
-                bool isAffected = key.To.Exists(column => parent.Columns.Contains(column)
-                    || !Array.Exists(parent.Rows.Columns, stored => RawText.Key(stored) == column));
+                bool isAffected = key.To.Exists(column =>
+                    parent.Columns.Contains(column)
+                    || !Array.Exists(parent.Rows.Columns, stored => RawText.Key(stored) == column)
+                );
                 if (!isAffected || !seen.Add((key, parent.Rows.IdentityOf(parent.Values))))
                 {
                     continue;
@@ -69,7 +73,8 @@ internal sealed class UpdateCascades
 
                 if (FindChildren(key, parent.Rows, parent.Values, cascade) is not { } children)
                 {
-                    cascade.Obstacle = $"restoring it would change a row of {RawText.Readable(key.Child)} that was "
+                    cascade.Obstacle =
+                        $"restoring it would change a row of {RawText.Readable(key.Child)} that was "
                         + $"written later (ON UPDATE {key.Action})";
                     return cascade;
                 }
@@ -85,7 +90,8 @@ internal sealed class UpdateCascades
     private List<string[]>? FindChildren(ForeignKey key, RowComparison parent, string[] values, Cascade cascade)
     {
         RowComparison? child = _compared.GetValueOrDefault(RawText.Key(key.Child));
-        string join = $"FROM main.{parent.Table} AS p JOIN main.{TableShape.Quoted(key.Child)} AS c ON "
+        string join =
+            $"FROM main.{parent.Table} AS p JOIN main.{TableShape.Quoted(key.Child)} AS c ON "
             + string.Join(" AND ", key.To.Zip(key.From, static (to, from) => $"p.{to}=c.{from}"))
             + $" WHERE {parent.HasKey(values, "p.")}";
         string list = child is null ? "1" : string.Join(',', child.Columns.Select(static column => $"c.{column}"));
@@ -93,8 +99,11 @@ internal sealed class UpdateCascades
         using SqliteStatement read = RawText.Prepare(_connection, $"SELECT {list} {join}");
         while (read.StepOrThrow())
         {
-            if (child is null || key.Action != "CASCADE"
-                || key.From.Except(child.Columns.Select(RawText.Key), StringComparer.Ordinal).Any())
+            if (
+                child is null
+                || key.Action != "CASCADE"
+                || key.From.Except(child.Columns.Select(RawText.Key), StringComparer.Ordinal).Any()
+            )
             {
                 return null;
             }
@@ -109,18 +118,24 @@ internal sealed class UpdateCascades
             cascade.Rows.Add(child.IdentityOf(row));
             cascade.Tables.Add(child.Name);
             cascade.Guards.Append(
-                RecoveryScript.Guard($"NOT EXISTS (SELECT 1 FROM main.{child.Table} WHERE {child.HasRow(row)})"));
+                RecoveryScript.Guard($"NOT EXISTS (SELECT 1 FROM main.{child.Table} WHERE {child.HasRow(row)})")
+            );
         }
 
-        cascade.Guards.Append(RecoveryScript.Guard(
-            string.Create(CultureInfo.InvariantCulture, $"(SELECT count(*) {join})<>{children.Count}")));
+        cascade.Guards.Append(
+            RecoveryScript.Guard(
+                string.Create(CultureInfo.InvariantCulture, $"(SELECT count(*) {join})<>{children.Count}")
+            )
+        );
         return children;
     }
 
     private bool IsAsAfterWrite(RowComparison rows, string[] values)
     {
         using SqliteStatement found = RawText.Prepare(
-            _connection, $"SELECT 1 FROM {RowComparison.After}.{rows.Table} WHERE {rows.HasRow(values)}");
+            _connection,
+            $"SELECT 1 FROM {RowComparison.After}.{rows.Table} WHERE {rows.HasRow(values)}"
+        );
         return found.StepOrThrow();
     }
 
@@ -139,8 +154,10 @@ internal sealed class UpdateCascades
                 }
 
                 // Without a column list, a foreign key refers to the primary key.
-                string? to = read.Type(4) != SqlValueKind.Null ? TableShape.Quoted(RawText.Of(read, 4))
-                    : _compared.GetValueOrDefault(parent)?.Keys.ElementAtOrDefault(position);
+                string? to =
+                    read.Type(4) != SqlValueKind.Null
+                        ? TableShape.Quoted(RawText.Of(read, 4))
+                        : _compared.GetValueOrDefault(parent)?.Keys.ElementAtOrDefault(position);
                 if (to is not null)
                 {
                     keys[^1].From.Add(RawText.Key(TableShape.Quoted(RawText.Of(read, 3))));

@@ -22,7 +22,8 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     private const string SizeSetting = "load size";
     private const string ExpirySetting = "load expiry";
     private const string BytesSetting = "load bytes";
-    private const string None = "there's no load of this name under way: it has ended, expired, or another was begun; begin it again";
+    private const string None =
+        "there's no load of this name under way: it has ended, expired, or another was begun; begin it again";
 
     private PreparedLoad? _prepared;
     private string? _whole;
@@ -79,7 +80,10 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
         long arrived = Number(BytesSetting) - session.PieceLength(offset) + bytes.Length;
         if (arrived > Number(SizeSetting))
         {
-            return string.Create(CultureInfo.InvariantCulture, $"more has arrived than the {Number(SizeSetting)} bytes that were announced; begin the load again");
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"more has arrived than the {Number(SizeSetting)} bytes that were announced; begin the load again"
+            );
         }
 
         session.AddPiece(offset, bytes.Span);
@@ -113,7 +117,9 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
             EndPreparation();
             using (IDiskFile file = files.CreateIncoming())
             {
-                why = Assemble(session.Connection, hash.Span, (bytes, offset) => files.WriteIncoming(file, bytes, offset));
+                why = Assemble(session.Connection, hash.Span, (bytes, offset) =>
+                    files.WriteIncoming(file, bytes, offset)
+                );
             }
 
             why ??= LoadedDatabase.Prepare(factory, files, files.Incoming);
@@ -158,7 +164,8 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     {
         EndPreparation();
         session.Connection.Execute(
-            $"DELETE FROM _graft_load WHERE offset>=0; DELETE FROM _graft_setting WHERE name IN ('{HashSetting}', '{SizeSetting}', '{ExpirySetting}', '{BytesSetting}')");
+            $"DELETE FROM _graft_load WHERE offset>=0; DELETE FROM _graft_setting WHERE name IN ('{HashSetting}', '{SizeSetting}', '{ExpirySetting}', '{BytesSetting}')"
+        );
     }
 
     /// <summary>Reads the chunks in order and verifies them.</summary>
@@ -171,15 +178,25 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     internal static string? Assemble(SqliteConnection connection, ReadOnlySpan<byte> hash, PieceWriter? write)
     {
         using var sum = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        long size = long.Parse(connection.Scalar($"SELECT value FROM _graft_setting WHERE name='{SizeSetting}'")!, CultureInfo.InvariantCulture);
+        long size = long.Parse(
+            connection.Scalar($"SELECT value FROM _graft_setting WHERE name='{SizeSetting}'")!,
+            CultureInfo.InvariantCulture
+        );
         long offset = 0;
-        using (SqliteStatement pieces = connection.Prepare("SELECT offset, bytes FROM _graft_load WHERE offset>=0 ORDER BY offset"))
+        using (
+            SqliteStatement pieces = connection.Prepare(
+                "SELECT offset, bytes FROM _graft_load WHERE offset>=0 ORDER BY offset"
+            )
+        )
         {
             while (pieces.StepOrThrow())
             {
                 if (pieces.Integer(0) != offset)
                 {
-                    return string.Create(CultureInfo.InvariantCulture, $"a piece is missing at byte {offset}; begin the load again");
+                    return string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"a piece is missing at byte {offset}; begin the load again"
+                    );
                 }
 
                 ReadOnlySpan<byte> bytes = pieces.Bytes(1);
@@ -191,7 +208,10 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
 
         return offset == size && sum.GetHashAndReset().AsSpan().SequenceEqual(hash)
             ? null
-            : string.Create(CultureInfo.InvariantCulture, $"what has arrived ({offset} of {size} bytes) isn't what was announced: its SHA-256 differs; load it again");
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $"what has arrived ({offset} of {size} bytes) isn't what was announced: its SHA-256 differs; load it again"
+            );
     }
 
     private void EndPreparation()

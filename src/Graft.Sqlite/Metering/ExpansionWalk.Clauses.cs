@@ -28,17 +28,26 @@ internal ref partial struct ExpansionWalk
 
     // Matches the table in: a IN table, INSERT INTO table, UPDATE OR FAIL table.
     private readonly bool NamesTable(int at) =>
-        _tokens.Is(_sql, at - 1, "IN"u8) || _tokens.Is(_sql, at - 1, "INTO"u8) || _tokens.Is(_sql, at - 1, "UPDATE"u8)
+        _tokens.Is(_sql, at - 1, "IN"u8)
+        || _tokens.Is(_sql, at - 1, "INTO"u8)
+        || _tokens.Is(_sql, at - 1, "UPDATE"u8)
         || (_tokens.Is(_sql, at - 2, "OR"u8) && _tokens.Is(_sql, at - 3, "UPDATE"u8));
 
     // Whether any name in the statement may refer to a table.
     private readonly bool NamesAnywhere()
     {
-        int first = !_tokens.Is(_sql, 0, "EXPLAIN"u8) ? 0 : _tokens.Is(_sql, 1, "QUERY"u8) ? 3 : 1;
-        return _tokens.Is(_sql, first, "PRAGMA"u8) || _tokens.Is(_sql, first, "ANALYZE"u8)
-            || _tokens.Is(_sql, first, "REINDEX"u8) || _tokens.Is(_sql, first, "ALTER"u8)
-            || (_tokens.Is(_sql, first, "CREATE"u8)
-                && (_tokens.Is(_sql, first + 1, "INDEX"u8) || _tokens.Is(_sql, first + 1, "UNIQUE"u8)));
+        int first =
+            !_tokens.Is(_sql, 0, "EXPLAIN"u8) ? 0
+            : _tokens.Is(_sql, 1, "QUERY"u8) ? 3
+            : 1;
+        return _tokens.Is(_sql, first, "PRAGMA"u8)
+            || _tokens.Is(_sql, first, "ANALYZE"u8)
+            || _tokens.Is(_sql, first, "REINDEX"u8)
+            || _tokens.Is(_sql, first, "ALTER"u8)
+            || (
+                _tokens.Is(_sql, first, "CREATE"u8)
+                && (_tokens.Is(_sql, first + 1, "INDEX"u8) || _tokens.Is(_sql, first + 1, "UNIQUE"u8))
+            );
     }
 
     // The columns that an INSERT or UPDATE writes and returns belong to its target table.
@@ -55,8 +64,7 @@ internal ref partial struct ExpansionWalk
         }
     }
 
-    private readonly bool IsFrom(int at) =>
-        _tokens.Is(_sql, at, "FROM"u8) && !_tokens.Is(_sql, at - 1, "DISTINCT"u8);
+    private readonly bool IsFrom(int at) => _tokens.Is(_sql, at, "FROM"u8) && !_tokens.Is(_sql, at - 1, "DISTINCT"u8);
 
     private readonly int FindFrom(int from, int end)
     {
@@ -86,18 +94,22 @@ internal ref partial struct ExpansionWalk
         }
 
         ReadOnlySpan<byte> word = _sql.Slice(_tokens[at].Start, _tokens[at].Length);
-        return OwnNames.Is(word, "WHERE"u8) || OwnNames.Is(word, "GROUP"u8) || OwnNames.Is(word, "ORDER"u8)
-            || OwnNames.Is(word, "LIMIT"u8) || OwnNames.Is(word, "HAVING"u8) || OwnNames.Is(word, "UNION"u8)
-            || OwnNames.Is(word, "EXCEPT"u8) || OwnNames.Is(word, "INTERSECT"u8) || OwnNames.Is(word, "SET"u8)
+        return OwnNames.Is(word, "WHERE"u8)
+            || OwnNames.Is(word, "GROUP"u8)
+            || OwnNames.Is(word, "ORDER"u8)
+            || OwnNames.Is(word, "LIMIT"u8)
+            || OwnNames.Is(word, "HAVING"u8)
+            || OwnNames.Is(word, "UNION"u8)
+            || OwnNames.Is(word, "EXCEPT"u8)
+            || OwnNames.Is(word, "INTERSECT"u8)
+            || OwnNames.Is(word, "SET"u8)
             || OwnNames.Is(word, "RETURNING"u8)
-
             // In any other position, WINDOW is an identifier (analyzeWindowKeyword in tokenize.c).
             || (OwnNames.Is(word, "WINDOW"u8) && IsName(at + 1) && _tokens.Is(_sql, at + 2, "AS"u8));
     }
 
     // WITH can also be an identifier. It is a keyword only if a name, AS and a parenthesis follow.
-    private readonly bool IsWith(int at) =>
-        _tokens.Is(_sql, at, "WITH"u8) && BodyOf(FirstOfWith(at), out _) >= 0;
+    private readonly bool IsWith(int at) => _tokens.Is(_sql, at, "WITH"u8) && BodyOf(FirstOfWith(at), out _) >= 0;
 
     private readonly int FirstOfWith(int at) => _tokens.Is(_sql, at + 1, "RECURSIVE"u8) ? at + 2 : at + 1;
 
@@ -140,7 +152,9 @@ internal ref partial struct ExpansionWalk
             _visits++;
             Definitions++;
             tables.ByName.TryAdd(
-                NameOf(next).ToArray(), new CommonTable(tables, columns < 0 ? [] : NamesIn(columns), body));
+                NameOf(next).ToArray(),
+                new CommonTable(tables, columns < 0 ? [] : NamesIn(columns), body)
+            );
             next = After(body);
             if (next >= _tokens.Count || _tokens[next].Kind != SqlTokenKind.Comma)
             {
@@ -176,7 +190,13 @@ internal ref partial struct ExpansionWalk
     }
 
     private Relation Columns(
-        int from, int end, CommonTables? scope, NameSizes? sources, NameSizes? names, ref SqlCost cost)
+        int from,
+        int end,
+        CommonTables? scope,
+        NameSizes? sources,
+        NameSizes? names,
+        ref SqlCost cost
+    )
     {
         var columns = new List<ColumnSize>();
         var others = new List<ColumnSize>();
@@ -299,10 +319,15 @@ internal ref partial struct ExpansionWalk
         return new Relation(
             default,
             [
-                .. Enumerable.Range(1, count).Select(number => new ColumnSize(
-                    Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"column{number}")), largest)),
+                .. Enumerable
+                    .Range(1, count)
+                    .Select(number => new ColumnSize(
+                        Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"column{number}")),
+                        largest
+                    )),
             ],
             [],
-            IsPartial: false);
+            IsPartial: false
+        );
     }
 }

@@ -28,7 +28,12 @@ internal ref partial struct ExpansionWalk
     /// <param name="outerNesting">If this is a view, how many levels are open in the views that lead to it.</param>
     /// <param name="effort">Counts the work of the walk itself.</param>
     internal ExpansionWalk(
-        ReadOnlySpan<byte> sql, SqlTokens tokens, SchemaCosts schema, int outerNesting, ref WalkEffort effort)
+        ReadOnlySpan<byte> sql,
+        SqlTokens tokens,
+        SchemaCosts schema,
+        int outerNesting,
+        ref WalkEffort effort
+    )
     {
         _sql = sql;
         _effort = ref effort;
@@ -136,11 +141,12 @@ internal ref partial struct ExpansionWalk
     }
 
     // Each column of a compound SELECT counts as the largest column of any of its parts.
-    private static Relation Merged(Relation first, long largest, List<ColumnSize> others) => first with
-    {
-        Columns = [.. first.Columns.Select(column => column with { Size = Math.Max(column.Size, largest) })],
-        Others = others,
-    };
+    private static Relation Merged(Relation first, long largest, List<ColumnSize> others) =>
+        first with
+        {
+            Columns = [.. first.Columns.Select(column => column with { Size = Math.Max(column.Size, largest) })],
+            Others = others,
+        };
 
     private Relation Part(int from, int end, CommonTables? scope, NameSizes? outer, bool wantsColumns)
     {
@@ -150,7 +156,7 @@ internal ref partial struct ExpansionWalk
         NameSizes? sources = null;
         List<(int From, int End)>? rest = null;
         int tables = 1;
-        for (int at = listEnd; at < end;)
+        for (int at = listEnd; at < end; )
         {
             rest ??= [];
             int next;
@@ -208,8 +214,14 @@ internal ref partial struct ExpansionWalk
 
     // Measures the tables after FROM. Other parts, such as ON, are deferred until all tables are known.
     private int Tables(
-        int from, int end, CommonTables? scope, NameSizes? outer, ref NameSizes? sources, ref SqlCost cost,
-        List<(int From, int End)> rest)
+        int from,
+        int end,
+        CommonTables? scope,
+        NameSizes? outer,
+        ref NameSizes? sources,
+        ref SqlCost cost,
+        List<(int From, int End)> rest
+    )
     {
         // Joins in parentheses can be nested to any depth, so their ends are kept on the heap and not on the stack.
         Stack<int>? outerEnds = null;
@@ -314,8 +326,10 @@ internal ref partial struct ExpansionWalk
 
         for (int i = from + 1; i < end; i = After(i))
         {
-            if (_tokens[i].Kind == SqlTokenKind.Number
-                && (_tokens[i - 1].Kind == SqlTokenKind.Comma || _tokens.Is(_sql, i - 1, "BY"u8)))
+            if (
+                _tokens[i].Kind == SqlTokenKind.Number
+                && (_tokens[i - 1].Kind == SqlTokenKind.Comma || _tokens.Is(_sql, i - 1, "BY"u8))
+            )
             {
                 cost = cost.With(new SqlCost(names.Largest, names.Largest, 1, 0, 0));
             }
@@ -369,8 +383,10 @@ internal ref partial struct ExpansionWalk
 
     private readonly long SizeOf(int at, NameSizes names)
     {
-        if (_tokens[at].Kind is not (SqlTokenKind.Word or SqlTokenKind.Name)
-            || (at + 1 < _tokens.Count && _tokens[at + 1].Kind == SqlTokenKind.Open))
+        if (
+            _tokens[at].Kind is not (SqlTokenKind.Word or SqlTokenKind.Name)
+            || (at + 1 < _tokens.Count && _tokens[at + 1].Kind == SqlTokenKind.Open)
+        )
         {
             return 1;
         }

@@ -21,7 +21,8 @@ internal static unsafe class PrintfFormat
     internal static long Repeated(SqliteLibrary library, int count, nint* values)
     {
         // A number cannot be such a format, and reading it as text would convert it.
-        byte* at = count == 0 || library.ValueType(values[0]) is not (Text or Blob) ? null : library.ValueText(values[0]);
+        byte* at =
+            count == 0 || library.ValueType(values[0]) is not (Text or Blob) ? null : library.ValueText(values[0]);
         long repeated = 0;
         int next = 1;
         while (at != null && *at != End)
@@ -32,7 +33,21 @@ internal static unsafe class PrintfFormat
             }
 
             long precision = 0;
-            for (; *at is (byte)'-' or (byte)'+' or (byte)' ' or (byte)'#' or (byte)'!' or (byte)',' or (byte)'*' or (byte)'.' or (byte)'l' or (>= (byte)'0' and <= (byte)'9'); at++)
+            for (
+                ;
+                *at
+                    is (byte)'-'
+                        or (byte)'+'
+                        or (byte)' '
+                        or (byte)'#'
+                        or (byte)'!'
+                        or (byte)','
+                        or (byte)'*'
+                        or (byte)'.'
+                        or (byte)'l'
+                        or (>= (byte)'0' and <= (byte)'9');
+                at++
+            )
             {
                 if (*at == (byte)'.')
                 {

@@ -31,7 +31,11 @@ internal static class QuadraticCosts
             return 0;
         }
 
-        long windows = 0, aggregates = 0, parameters = 0, constants = 0, compounds = 0;
+        long windows = 0,
+            aggregates = 0,
+            parameters = 0,
+            constants = 0,
+            compounds = 0;
         for (int i = 1; i < tokens.Count; i++)
         {
             ReadOnlySpan<byte> token = sql.Slice(tokens[i].Start, tokens[i].Length);
@@ -55,21 +59,38 @@ internal static class QuadraticCosts
                     windows += OwnNames.Is(token, "OVER"u8) ? 1 : 0;
                     break;
                 case (byte)'u' or (byte)'U' or (byte)'e' or (byte)'E' or (byte)'i' or (byte)'I':
-                    compounds += OwnNames.Is(token, "UNION"u8) || OwnNames.Is(token, "EXCEPT"u8) || OwnNames.Is(token, "INTERSECT"u8) ? 1 : 0;
+                    compounds +=
+                        OwnNames.Is(token, "UNION"u8)
+                        || OwnNames.Is(token, "EXCEPT"u8)
+                        || OwnNames.Is(token, "INTERSECT"u8)
+                            ? 1
+                            : 0;
                     break;
             }
         }
 
         // Three counts of tokens, or one and the words, don't fit into 64 bits.
-        Int128 work = ((Int128)windows * windows * windows / 16) + ((Int128)windows * words / 8)
-            + (aggregates * aggregates / 4) + (parameters * Math.Min(parameters, ParametersMax) / 32)
-            + (definitions * definitions / 50) + (constants * constants / 200) + ((Int128)compounds * words / 16);
+        Int128 work =
+            ((Int128)windows * windows * windows / 16)
+            + ((Int128)windows * words / 8)
+            + (aggregates * aggregates / 4)
+            + (parameters * Math.Min(parameters, ParametersMax) / 32)
+            + (definitions * definitions / 50)
+            + (constants * constants / 200)
+            + ((Int128)compounds * words / 16);
         return (long)Int128.Min(work, SqlCost.Max);
     }
 
     private static bool IsAggregate(ReadOnlySpan<byte> name) =>
-        OwnNames.Is(name, "sum"u8) || OwnNames.Is(name, "count"u8) || OwnNames.Is(name, "min"u8) || OwnNames.Is(name, "max"u8) || OwnNames.Is(name, "avg"u8)
-        || OwnNames.Is(name, "total"u8) || OwnNames.Is(name, "group_concat"u8) || OwnNames.Is(name, "string_agg"u8) || OwnNames.BeginsWith(name, "json_group_"u8);
+        OwnNames.Is(name, "sum"u8)
+        || OwnNames.Is(name, "count"u8)
+        || OwnNames.Is(name, "min"u8)
+        || OwnNames.Is(name, "max"u8)
+        || OwnNames.Is(name, "avg"u8)
+        || OwnNames.Is(name, "total"u8)
+        || OwnNames.Is(name, "group_concat"u8)
+        || OwnNames.Is(name, "string_agg"u8)
+        || OwnNames.BeginsWith(name, "json_group_"u8);
 
     // Constants in lists, mainly VALUES and IN, are not compared with each other, and there can be very many. A number
     // may be preceded by a sign, and a blob by an x.
@@ -77,7 +98,10 @@ internal static class QuadraticCosts
     {
         int before = at - 1;
         bool isSigned = sql[tokens[before].Start] is (byte)'-' or (byte)'+';
-        bool isBlob = sql[tokens[at].Start] == (byte)'\'' && tokens[before].Start + 1 == tokens[at].Start && SqlLexer.IsOfWord(sql[tokens[before].Start]);
+        bool isBlob =
+            sql[tokens[at].Start] == (byte)'\''
+            && tokens[before].Start + 1 == tokens[at].Start
+            && SqlLexer.IsOfWord(sql[tokens[before].Start]);
         before -= isSigned || isBlob ? 1 : 0;
         return before >= 0 && sql[tokens[before].Start] is (byte)'(' or (byte)',';
     }

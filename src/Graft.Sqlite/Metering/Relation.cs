@@ -8,7 +8,11 @@ namespace Graft.Sqlite;
 /// Whether some columns are not listed because a <c>*</c> stands for them. Each of those counts as one word.
 /// </param>
 internal sealed record Relation(
-    SqlCost Cost, IReadOnlyList<ColumnSize> Columns, IReadOnlyList<ColumnSize> Others, bool IsPartial)
+    SqlCost Cost,
+    IReadOnlyList<ColumnSize> Columns,
+    IReadOnlyList<ColumnSize> Others,
+    bool IsPartial
+)
 {
     /// <summary>A table without generated columns.</summary>
     internal static readonly Relation Table = new(SqlCost.Table, [], [], IsPartial: true);
@@ -24,8 +28,9 @@ internal sealed record Relation(
         {
             Columns =
             [
-                .. names.Select((name, at) =>
-                    new ColumnSize(name, IsPartial || at >= Columns.Count ? largest : Columns[at].Size)),
+                .. names.Select(
+                    (name, at) => new ColumnSize(name, IsPartial || at >= Columns.Count ? largest : Columns[at].Size)
+                ),
             ],
             Others = [],
             IsPartial = false,

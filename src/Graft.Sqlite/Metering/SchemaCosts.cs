@@ -117,10 +117,12 @@ internal sealed class SchemaCosts
             : Relation.Table;
 
     /// <summary>Whether the name refers to a view.</summary>
-    internal bool IsView(ReadOnlySpan<byte> name) => _names.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Named? found) && found.IsView;
+    internal bool IsView(ReadOnlySpan<byte> name) =>
+        _names.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Named? found) && found.IsView;
 
     /// <summary>Whether the name refers to a view or a trigger.</summary>
-    internal bool IsViewOrTrigger(ReadOnlySpan<byte> name) => !name.IsEmpty && (IsView(name) || _triggerNames.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(name));
+    internal bool IsViewOrTrigger(ReadOnlySpan<byte> name) =>
+        !name.IsEmpty && (IsView(name) || _triggerNames.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(name));
 
     /// <summary>Returns the cost that a table's triggers add to a statement that writes to it.</summary>
     internal SqlCost OfTriggers(ReadOnlySpan<byte> table)
@@ -155,7 +157,10 @@ internal sealed class SchemaCosts
             int columns = named.Columns + Columns(named.Sql);
             named.Cost = _isExact
                 ? GeneratedColumns.Find(named.Sql, columns, this)
-                : Relation.Table with { Cost = SqlCost.Table with { Words = columns } };
+                : Relation.Table with
+                {
+                    Cost = SqlCost.Table with { Words = columns },
+                };
             return named.Cost;
         }
 
@@ -169,7 +174,10 @@ internal sealed class SchemaCosts
         _nesting++;
         named.Cost = _isExact
             ? new SqlMeasure(isExact: true).View(named.Sql, this, outerNesting)
-            : Relation.Table with { Cost = SqlMeasure.Nested(new SqlMeasure().All(named.Sql, this)) };
+            : Relation.Table with
+            {
+                Cost = SqlMeasure.Nested(new SqlMeasure().All(named.Sql, this)),
+            };
         _nesting--;
         return named.Cost;
     }

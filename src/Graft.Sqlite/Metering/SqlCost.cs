@@ -37,5 +37,11 @@ internal readonly record struct SqlCost(long Work, long Words, int Tables, int D
 
     /// <summary>Combines this cost with that of another piece at the same nesting level.</summary>
     internal SqlCost With(in SqlCost other) =>
-        new(Math.Min(Max, Work + other.Work), Math.Min(Max, Words + other.Words), Tables, Math.Max(Depth, other.Depth), Math.Max(Longest, other.Longest));
+        new(
+            Math.Min(Max, Work + other.Work),
+            Math.Min(Max, Words + other.Words),
+            Tables,
+            Math.Max(Depth, other.Depth),
+            Math.Max(Longest, other.Longest)
+        );
 }

@@ -66,7 +66,10 @@ internal sealed class SqlMeasure(bool isExact = false)
             }
         }
 
-        return cost with { Longest = length };
+        return cost with
+        {
+            Longest = length,
+        };
     }
 
     /// <summary>
@@ -100,13 +103,16 @@ internal sealed class SqlMeasure(bool isExact = false)
     {
         int next = FirstWord(sql) + 1;
         return Is(sql, next, "TRIGGER"u8)
-            || (Is(sql, next + 1, "TRIGGER"u8)
-                && (!isExact || Is(sql, next, "TEMP"u8) || Is(sql, next, "TEMPORARY"u8)));
+            || (
+                Is(sql, next + 1, "TRIGGER"u8) && (!isExact || Is(sql, next, "TEMP"u8) || Is(sql, next, "TEMPORARY"u8))
+            );
     }
 
     // Returns the index of the first token after any EXPLAIN or EXPLAIN QUERY PLAN.
     private int FirstWord(ReadOnlySpan<byte> sql) =>
-        !isExact || !Is(sql, 0, "EXPLAIN"u8) ? 0 : Is(sql, 1, "QUERY"u8) ? 3 : 1;
+        !isExact || !Is(sql, 0, "EXPLAIN"u8) ? 0
+        : Is(sql, 1, "QUERY"u8) ? 3
+        : 1;
 
     /// <summary>Returns the view or table that a statement creates; null if it creates neither.</summary>
     internal static SchemaObject? CreatedObject(ReadOnlySpan<byte> sql)
@@ -114,7 +120,8 @@ internal sealed class SqlMeasure(bool isExact = false)
         var tokens = new SqlTokens(isExact: true);
         tokens.Read(sql);
         int next = tokens.Is(sql, 1, "TEMP"u8) || tokens.Is(sql, 1, "TEMPORARY"u8) ? 2 : 1;
-        byte[]? type = tokens.Is(sql, next, "VIEW"u8) ? [.. "view"u8]
+        byte[]? type =
+            tokens.Is(sql, next, "VIEW"u8) ? [.. "view"u8]
             : tokens.Is(sql, next, "TABLE"u8) ? [.. "table"u8]
             : null;
         next += tokens.Is(sql, next + 1, "IF"u8) && tokens.Is(sql, next + 2, "NOT"u8) ? 4 : 1;
@@ -152,7 +159,10 @@ internal sealed class SqlMeasure(bool isExact = false)
             names.Add(SqlTokenReader.NameOf(sql.Slice(_tokens[i].Start, _tokens[i].Length)).ToArray());
         }
 
-        return (names.Count > 0 ? _all.Renamed(names) : _all) with { Cost = cost };
+        return (names.Count > 0 ? _all.Renamed(names) : _all) with
+        {
+            Cost = cost,
+        };
     }
 
     private SqlCost Piece(ReadOnlySpan<byte> sql, SchemaCosts schema, bool isView = false, int outerNesting = 0)
@@ -218,7 +228,10 @@ internal sealed class SqlMeasure(bool isExact = false)
     // runs.
     private bool SetsRowBesideFrom(ReadOnlySpan<byte> sql)
     {
-        bool updates = false, sets = false, isRow = false, selects = false;
+        bool updates = false,
+            sets = false,
+            isRow = false,
+            selects = false;
         for (int i = 0; i < _tokens.Count; i++)
         {
             int partner = _tokens[i].Partner;
@@ -261,7 +274,10 @@ internal sealed class SqlMeasure(bool isExact = false)
         for (int i = 0; i < _tokens.Count; i++)
         {
             ReadOnlySpan<byte> name = NameOf(sql, _tokens[i]);
-            if (returns && (OwnNames.Is(name, "rowid"u8) || OwnNames.Is(name, "_rowid_"u8) || OwnNames.Is(name, "oid"u8)))
+            if (
+                returns
+                && (OwnNames.Is(name, "rowid"u8) || OwnNames.Is(name, "_rowid_"u8) || OwnNames.Is(name, "oid"u8))
+            )
             {
                 return true;
             }
@@ -390,7 +406,8 @@ internal sealed class SqlMeasure(bool isExact = false)
                 case (byte)'.' when i > from && clause.WasTable:
                     _clauses[^1] = clause with { WantsTable = true };
                     break;
-                case byte first when SqlLexer.IsOfWord(first) || first is (byte)'"' or (byte)'`' or (byte)'[' or (byte)'\'':
+                case byte first
+                    when SqlLexer.IsOfWord(first) || first is (byte)'"' or (byte)'`' or (byte)'[' or (byte)'\'':
                     cost = Word(sql, schema, i, clause, cost);
                     break;
             }
@@ -404,7 +421,10 @@ internal sealed class SqlMeasure(bool isExact = false)
             _clauses.RemoveAt(_clauses.Count - 1);
         }
 
-        return cost with { Tables = Math.Clamp(tables, 1, TablesMax) };
+        return cost with
+        {
+            Tables = Math.Clamp(tables, 1, TablesMax),
+        };
     }
 
     private SqlCost Word(ReadOnlySpan<byte> sql, SchemaCosts schema, int at, Clause clause, in SqlCost cost)
@@ -442,7 +462,10 @@ internal sealed class SqlMeasure(bool isExact = false)
     private SqlCost Referenced(ReadOnlySpan<byte> sql, SchemaCosts schema, int at)
     {
         ReadOnlySpan<byte> name = SqlTokens.Name(sql, _tokens[at]);
-        if (_definitions.Count == 0 || !_definitions.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Definition? definition))
+        if (
+            _definitions.Count == 0
+            || !_definitions.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Definition? definition)
+        )
         {
             return schema.Of(name);
         }
@@ -488,7 +511,12 @@ internal sealed class SqlMeasure(bool isExact = false)
     /// <summary>
     /// Returns the cost of a view or common table expression at a reference, one nesting level deeper.
     /// </summary>
-    internal static SqlCost Nested(in SqlCost cost) => cost with { Work = cost.Work + (cost.Depth * WorkPerLevel), Depth = cost.Depth + 1 };
+    internal static SqlCost Nested(in SqlCost cost) =>
+        cost with
+        {
+            Work = cost.Work + (cost.Depth * WorkPerLevel),
+            Depth = cost.Depth + 1,
+        };
 
     /// <summary>Returns the cost of planning a join.</summary>
     internal static long Join(int tables)
@@ -497,18 +525,30 @@ internal sealed class SqlMeasure(bool isExact = false)
         return joined < 2 ? 0 : joined * joined * WorkPerPair;
     }
 
-    private static bool EndsFrom(ReadOnlySpan<byte> word) => word.Length is >= 3 and <= 9
-        && (OwnNames.Is(word, "WHERE"u8) || OwnNames.Is(word, "SELECT"u8) || OwnNames.Is(word, "GROUP"u8) || OwnNames.Is(word, "ORDER"u8) || OwnNames.Is(word, "LIMIT"u8)
-            || OwnNames.Is(word, "UNION"u8) || OwnNames.Is(word, "EXCEPT"u8) || OwnNames.Is(word, "INTERSECT"u8) || OwnNames.Is(word, "WINDOW"u8)
-            || OwnNames.Is(word, "HAVING"u8) || OwnNames.Is(word, "RETURNING"u8) || OwnNames.Is(word, "SET"u8));
+    private static bool EndsFrom(ReadOnlySpan<byte> word) =>
+        word.Length is >= 3 and <= 9
+        && (
+            OwnNames.Is(word, "WHERE"u8)
+            || OwnNames.Is(word, "SELECT"u8)
+            || OwnNames.Is(word, "GROUP"u8)
+            || OwnNames.Is(word, "ORDER"u8)
+            || OwnNames.Is(word, "LIMIT"u8)
+            || OwnNames.Is(word, "UNION"u8)
+            || OwnNames.Is(word, "EXCEPT"u8)
+            || OwnNames.Is(word, "INTERSECT"u8)
+            || OwnNames.Is(word, "WINDOW"u8)
+            || OwnNames.Is(word, "HAVING"u8)
+            || OwnNames.Is(word, "RETURNING"u8)
+            || OwnNames.Is(word, "SET"u8)
+        );
 
-    private ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> sql, in SqlToken token) => isExact
-        ? SqlTokenReader.NameOf(sql.Slice(token.Start, token.Length))
-        : SqlTokens.Name(sql, token);
+    private ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> sql, in SqlToken token) =>
+        isExact ? SqlTokenReader.NameOf(sql.Slice(token.Start, token.Length)) : SqlTokens.Name(sql, token);
 
     private bool Is(ReadOnlySpan<byte> sql, int at, ReadOnlySpan<byte> word) => _tokens.Is(sql, at, word);
 
-    private bool IsSelect(ReadOnlySpan<byte> sql, int at) => Is(sql, at, "SELECT"u8) || Is(sql, at, "WITH"u8) || Is(sql, at, "VALUES"u8);
+    private bool IsSelect(ReadOnlySpan<byte> sql, int at) =>
+        Is(sql, at, "SELECT"u8) || Is(sql, at, "WITH"u8) || Is(sql, at, "VALUES"u8);
 
     /// <summary>The parser state within one pair of parentheses.</summary>
     /// <param name="IsFrom">Whether the parser is in a table list.</param>
@@ -516,7 +556,13 @@ internal sealed class SqlMeasure(bool isExact = false)
     /// <param name="Tables">The number of tables joined so far.</param>
     /// <param name="IsTable">Whether the whole range acts as a table in the enclosing clause.</param>
     /// <param name="WasTable">Whether the previous word was a table or schema name.</param>
-    private readonly record struct Clause(bool IsFrom, bool WantsTable, int Tables, bool IsTable, bool WasTable = false);
+    private readonly record struct Clause(
+        bool IsFrom,
+        bool WantsTable,
+        int Tables,
+        bool IsTable,
+        bool WasTable = false
+    );
 
     private sealed class Definition
     {

@@ -104,10 +104,10 @@ internal static partial class StatementShape
     [GeneratedRegex(
         @"\bIN ?\( ?\?( ?, ?\?)+ ?\)",
         RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 1000)]
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex InList();
 
-    [GeneratedRegex(
-        @"(?<row>\([?, ]+\))( ?, ?\k<row>)+", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(@"(?<row>\([?, ]+\))( ?, ?\k<row>)+", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
     private static partial Regex RowsOfValues();
 }

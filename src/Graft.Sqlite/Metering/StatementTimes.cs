@@ -129,7 +129,13 @@ internal sealed class StatementTimes(TimeProvider time, Action<Action>? later = 
     }
 
     private readonly record struct Run(
-        (uint, int) Key, byte[] Text, TimeSpan Elapsed, long Rows, bool IsWrite, DateTimeOffset At);
+        (uint, int) Key,
+        byte[] Text,
+        TimeSpan Elapsed,
+        long Rows,
+        bool IsWrite,
+        DateTimeOffset At
+    );
 
     private sealed class Cost(string shape, bool isWrite)
     {
@@ -154,10 +160,14 @@ internal sealed class StatementTimes(TimeProvider time, Action<Action>? later = 
             _longest = elapsed > _longest ? elapsed : _longest;
         }
 
-        internal SqlStatementCost Read() => new(shape, _count, Total, _rows, _last)
-        {
-            IsWrite = isWrite, Median = Quantile(0.5), Slow = Quantile(0.99), Longest = _longest,
-        };
+        internal SqlStatementCost Read() =>
+            new(shape, _count, Total, _rows, _last)
+            {
+                IsWrite = isWrite,
+                Median = Quantile(0.5),
+                Slow = Quantile(0.99),
+                Longest = _longest,
+            };
 
         private TimeSpan Quantile(double part)
         {

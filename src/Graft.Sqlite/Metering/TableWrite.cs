@@ -79,6 +79,7 @@ internal readonly record struct TableWrite(string Table, RowOperation Operation,
             : new(
                 NameAt(sql, tokens, at + (hasConflictClause ? 3 : 1)),
                 RowOperation.Update,
-                hasConflictClause && tokens.Is(sql, at + 2, "REPLACE"u8));
+                hasConflictClause && tokens.Is(sql, at + 2, "REPLACE"u8)
+            );
     }
 }

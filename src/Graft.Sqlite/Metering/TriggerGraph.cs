@@ -33,8 +33,10 @@ internal sealed class TriggerGraph
             {
                 AddTable(table, one.Sql);
             }
-            else if (one.Type.AsSpan().SequenceEqual("index"u8)
-                && (one.Sql.Length == 0 || OwnNames.BeginsWith(one.Sql, "CREATE UNIQUE"u8)))
+            else if (
+                one.Type.AsSpan().SequenceEqual("index"u8)
+                && (one.Sql.Length == 0 || OwnNames.BeginsWith(one.Sql, "CREATE UNIQUE"u8))
+            )
             {
                 _uniqueKeys[table] = _uniqueKeys.GetValueOrDefault(table) + 1;
             }
@@ -48,7 +50,11 @@ internal sealed class TriggerGraph
     /// <param name="isRecursive">Whether <c>PRAGMA recursive_triggers</c> is on.</param>
     /// <returns>Null if it fires nothing.</returns>
     internal TriggerFrames? FramesOf(
-        ReadOnlySpan<byte> sql, long ownWords, IReadOnlySet<TableWrite> compiled, bool isRecursive)
+        ReadOnlySpan<byte> sql,
+        long ownWords,
+        IReadOnlySet<TableWrite> compiled,
+        bool isRecursive
+    )
     {
         Dictionary<TableWrite, long> writes = [];
         foreach (TableWrite write in TableWrite.FindAll(sql))
@@ -103,7 +109,9 @@ internal sealed class TriggerGraph
 
             wordsByDepth.Add(ownWords + words);
             long useful = Math.Max(
-                EntryMeter.MemoryBytes / EntryMeter.BytesAt(0), TriggerFrames.ReservedFrames * distinctWords);
+                EntryMeter.MemoryBytes / EntryMeter.BytesAt(0),
+                TriggerFrames.ReservedFrames * distinctWords
+            );
             if (words > useful || words == SqlCost.Max || wordsByDepth.Count == TriggerFrames.DepthMax)
             {
                 return new(wordsByDepth, isComplete: false, distinctWords);
@@ -119,19 +127,22 @@ internal sealed class TriggerGraph
     internal long WordsOfTraced(ReadOnlySpan<byte> traced)
     {
         ReadOnlySpan<byte> prefix = "-- TRIGGER "u8;
-        return traced.StartsWith(prefix)
+        return
+            traced.StartsWith(prefix)
             && _triggers.TryGetValue(NameText.Fold(NameText.Of(traced[prefix.Length..])), out Subprogram? trigger)
             ? trigger.Words ??= WordsOf(trigger)
             : 1;
     }
 
     private static void Add<T>(Dictionary<T, long> counts, T key, long count)
-        where T : notnull =>
-        counts[key] = Math.Min(SqlCost.Max, counts.GetValueOrDefault(key) + count);
+        where T : notnull => counts[key] = Math.Min(SqlCost.Max, counts.GetValueOrDefault(key) + count);
 
     // Replaces the frames by those that the writes call.
     private void Fire(
-        Dictionary<TableWrite, long> writes, Dictionary<(Subprogram, bool), long> frames, bool isRecursive)
+        Dictionary<TableWrite, long> writes,
+        Dictionary<(Subprogram, bool), long> frames,
+        bool isRecursive
+    )
     {
         frames.Clear();
         foreach ((TableWrite write, long count) in writes)
@@ -195,8 +206,10 @@ internal sealed class TriggerGraph
             {
                 _replacingTables.Add(table);
             }
-            else if (TableWrite.OperationAt(sql, _tokens, at) is { } operation
-                && (cascades || _tokens.Is(sql, at + 1, "SET"u8)))
+            else if (
+                TableWrite.OperationAt(sql, _tokens, at) is { } operation
+                && (cascades || _tokens.Is(sql, at + 1, "SET"u8))
+            )
             {
                 var action = new TableWrite(table, cascades ? operation : RowOperation.Update);
                 Register(new Subprogram((parent, operation), sql: null, [action]));

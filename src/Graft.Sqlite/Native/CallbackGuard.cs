@@ -93,8 +93,14 @@ internal static unsafe class CallbackGuard
     /// Whether an exception is one that a computation throws for its input, as opposed to one that depends on this
     /// node's memory, disk or runtime. Unknown types count as failures of the node.
     /// </summary>
-    internal static bool IsCausedByInput(Exception exception) => exception
-        is ArgumentException or ArithmeticException or FormatException or IndexOutOfRangeException
-        or InvalidCastException or KeyNotFoundException or NullReferenceException
-        or (InvalidOperationException and not ObjectDisposedException);
+    internal static bool IsCausedByInput(Exception exception) =>
+        exception
+            is ArgumentException
+                or ArithmeticException
+                or FormatException
+                or IndexOutOfRangeException
+                or InvalidCastException
+                or KeyNotFoundException
+                or NullReferenceException
+                or (InvalidOperationException and not ObjectDisposedException);
 }

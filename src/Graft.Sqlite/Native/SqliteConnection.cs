@@ -22,8 +22,11 @@ internal sealed unsafe class SqliteConnection : IDisposable
     private Exception? _callbackFailure;
 
     private SqliteConnection(
-        SqliteLibrary library, nint handle, Func<string?, SqliteConnection> openBeside, Action? closed) =>
-        (Library, _handle, _openAnother, _closed) = (library, handle, openBeside, closed);
+        SqliteLibrary library,
+        nint handle,
+        Func<string?, SqliteConnection> openBeside,
+        Action? closed
+    ) => (Library, _handle, _openAnother, _closed) = (library, handle, openBeside, closed);
 
     internal SqliteLibrary Library { get; }
 
@@ -61,18 +64,30 @@ internal sealed unsafe class SqliteConnection : IDisposable
     /// <param name="vfs">The name of a VFS; null for the default.</param>
     /// <param name="closed">Called after the connection is closed.</param>
     /// <exception cref="SqliteException">The file could not be opened. The message names it.</exception>
-    internal static SqliteConnection Open(SqliteLibrary library, string path, OpenFlags flags, string? vfs, Action? closed = null)
+    internal static SqliteConnection Open(
+        SqliteLibrary library,
+        string path,
+        OpenFlags flags,
+        string? vfs,
+        Action? closed = null
+    )
     {
         nint handle;
         int code;
-        fixed (byte* name = SqliteLibrary.Terminated(path), system = vfs is null ? null : SqliteLibrary.Terminated(vfs))
+        fixed (
+            byte* name = SqliteLibrary.Terminated(path),
+                system = vfs is null ? null : SqliteLibrary.Terminated(vfs)
+        )
         {
             code = library.OpenV2(name, &handle, (int)flags, system);
         }
 
         if (code != ResultCode.Ok)
         {
-            string why = handle == 0 ? SqliteLibrary.Text(library.ErrorText(code)) : SqliteLibrary.Text(library.ErrorMessage(handle));
+            string why =
+                handle == 0
+                    ? SqliteLibrary.Text(library.ErrorText(code))
+                    : SqliteLibrary.Text(library.ErrorMessage(handle));
             library.CloseV2(handle);
             throw new SqliteException(code, $"SQLite couldn't open '{path}': {why}.");
         }
@@ -268,7 +283,8 @@ internal sealed unsafe class SqliteConnection : IDisposable
     {
         using SqliteStatement statement = Prepare(sql);
         return statement.StepOrThrow() && statement.Type(0) != SqlValueKind.Null
-            ? NameText.Of(statement.Bytes(0)) : null;
+            ? NameText.Of(statement.Bytes(0))
+            : null;
     }
 
     /// <summary>Stores the first exception of a callback until SQLite returns.</summary>
@@ -284,7 +300,8 @@ internal sealed unsafe class SqliteConnection : IDisposable
         return new SqliteException(
             cause is OutOfMemoryException ? ResultCode.NoMemory : ResultCode.Internal,
             $"A callback from SQLite failed on this node with {cause.GetType().Name}: {cause.Message}",
-            cause);
+            cause
+        );
     }
 
     /// <summary>Creates the exception for a call that has just failed.</summary>

@@ -56,13 +56,41 @@ internal sealed unsafe class SqliteLibrary
     internal readonly delegate* unmanaged[Cdecl]<nint, long, void> SetLastInsertRowId;
     internal readonly delegate* unmanaged[Cdecl]<nint, int, int*, int*, int, int> DatabaseStatus;
     internal readonly delegate* unmanaged[Cdecl]<nint, int, int, int> Limit;
-    internal readonly delegate* unmanaged[Cdecl]<nint, int, delegate* unmanaged[Cdecl]<nint, int>, nint, void> ProgressHandler;
-    internal readonly delegate* unmanaged[Cdecl]<nint, delegate* unmanaged[Cdecl]<nint, int, byte*, byte*, byte*, byte*, int>, nint, int> SetAuthorizer;
-    internal readonly delegate* unmanaged[Cdecl]<nint, delegate* unmanaged[Cdecl]<nint, int, byte*, byte*, long, void>, nint, nint> UpdateHook;
-    internal readonly delegate* unmanaged[Cdecl]<nint, byte*, int, int, nint, delegate* unmanaged[Cdecl]<nint, int, nint*, void>, nint, nint, nint, int> CreateFunctionV2;
     internal readonly delegate* unmanaged[Cdecl]<
-        nint, byte*, int, nint, delegate* unmanaged[Cdecl]<nint, int, byte*, int, byte*, int>, nint, int>
-        CreateCollationV2;
+        nint,
+        int,
+        delegate* unmanaged[Cdecl]<nint, int>,
+        nint,
+        void> ProgressHandler;
+    internal readonly delegate* unmanaged[Cdecl]<
+        nint,
+        delegate* unmanaged[Cdecl]<nint, int, byte*, byte*, byte*, byte*, int>,
+        nint,
+        int> SetAuthorizer;
+    internal readonly delegate* unmanaged[Cdecl]<
+        nint,
+        delegate* unmanaged[Cdecl]<nint, int, byte*, byte*, long, void>,
+        nint,
+        nint> UpdateHook;
+    internal readonly delegate* unmanaged[Cdecl]<
+        nint,
+        byte*,
+        int,
+        int,
+        nint,
+        delegate* unmanaged[Cdecl]<nint, int, nint*, void>,
+        nint,
+        nint,
+        nint,
+        int> CreateFunctionV2;
+    internal readonly delegate* unmanaged[Cdecl]<
+        nint,
+        byte*,
+        int,
+        nint,
+        delegate* unmanaged[Cdecl]<nint, int, byte*, int, byte*, int>,
+        nint,
+        int> CreateCollationV2;
 
     internal readonly delegate* unmanaged[Cdecl]<nint, nint> UserData;
     internal readonly delegate* unmanaged[Cdecl]<nint, long, void> ResultInt64;
@@ -86,11 +114,24 @@ internal sealed unsafe class SqliteLibrary
     internal readonly delegate* unmanaged[Cdecl]<nint, int, nint> ColumnValue;
     internal readonly delegate* unmanaged[Cdecl]<nint, int, void*> AggregateContext;
     internal readonly delegate* unmanaged[Cdecl]<
-        nint, byte*, int, int, nint, delegate* unmanaged[Cdecl]<nint, int, nint*, void>, delegate* unmanaged[Cdecl]<nint, void>,
-        delegate* unmanaged[Cdecl]<nint, void>, delegate* unmanaged[Cdecl]<nint, int, nint*, void>, nint, int> CreateWindowFunction;
+        nint,
+        byte*,
+        int,
+        int,
+        nint,
+        delegate* unmanaged[Cdecl]<nint, int, nint*, void>,
+        delegate* unmanaged[Cdecl]<nint, void>,
+        delegate* unmanaged[Cdecl]<nint, void>,
+        delegate* unmanaged[Cdecl]<nint, int, nint*, void>,
+        nint,
+        int> CreateWindowFunction;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*, nint, nint, nint, int> CreateModule;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*, int> DeclareVirtualTable;
-    internal readonly delegate* unmanaged[Cdecl]<nint, delegate* unmanaged[Cdecl]<nint, nint, byte*, int, int>, nint, nint> WalHook;
+    internal readonly delegate* unmanaged[Cdecl]<
+        nint,
+        delegate* unmanaged[Cdecl]<nint, nint, byte*, int, int>,
+        nint,
+        nint> WalHook;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*, nint, byte*, nint> BackupInit;
     internal readonly delegate* unmanaged[Cdecl]<nint, int, int> BackupStep;
     internal readonly delegate* unmanaged[Cdecl]<nint, int> BackupFinish;
@@ -100,7 +141,11 @@ internal sealed unsafe class SqliteLibrary
 
     /// <summary>Null if the library was built with <c>SQLITE_OMIT_TRACE</c>, which its fingerprint includes.</summary>
     internal readonly delegate* unmanaged[Cdecl]<
-        nint, uint, delegate* unmanaged[Cdecl]<uint, nint, nint, byte*, int>, nint, int> TraceV2;
+        nint,
+        uint,
+        delegate* unmanaged[Cdecl]<uint, nint, nint, byte*, int>,
+        nint,
+        int> TraceV2;
 
     internal readonly delegate* unmanaged[Cdecl]<byte*, VfsTable*> VfsFind;
     internal readonly delegate* unmanaged[Cdecl]<VfsTable*, int, int> VfsRegister;
@@ -128,7 +173,9 @@ internal sealed unsafe class SqliteLibrary
         ExtendedErrorCode = (delegate* unmanaged[Cdecl]<nint, int>)Export("sqlite3_extended_errcode");
         ErrorMessage = (delegate* unmanaged[Cdecl]<nint, byte*>)Export("sqlite3_errmsg");
         ErrorText = (delegate* unmanaged[Cdecl]<int, byte*>)Export("sqlite3_errstr");
-        PrepareV3 = (delegate* unmanaged[Cdecl]<nint, byte*, int, uint, nint*, byte**, int>)Export("sqlite3_prepare_v3");
+        PrepareV3 = (delegate* unmanaged[Cdecl]<nint, byte*, int, uint, nint*, byte**, int>)Export(
+            "sqlite3_prepare_v3"
+        );
         Step = (delegate* unmanaged[Cdecl]<nint, int>)Export("sqlite3_step");
         Reset = (delegate* unmanaged[Cdecl]<nint, int>)Export("sqlite3_reset");
         ClearBindings = (delegate* unmanaged[Cdecl]<nint, int>)Export("sqlite3_clear_bindings");
@@ -163,13 +210,41 @@ internal sealed unsafe class SqliteLibrary
         SetLastInsertRowId = (delegate* unmanaged[Cdecl]<nint, long, void>)Export("sqlite3_set_last_insert_rowid");
         DatabaseStatus = (delegate* unmanaged[Cdecl]<nint, int, int*, int*, int, int>)Export("sqlite3_db_status");
         Limit = (delegate* unmanaged[Cdecl]<nint, int, int, int>)Export("sqlite3_limit");
-        ProgressHandler = (delegate* unmanaged[Cdecl]<nint, int, delegate* unmanaged[Cdecl]<nint, int>, nint, void>)Export("sqlite3_progress_handler");
-        SetAuthorizer = (delegate* unmanaged[Cdecl]<nint, delegate* unmanaged[Cdecl]<nint, int, byte*, byte*, byte*, byte*, int>, nint, int>)Export("sqlite3_set_authorizer");
-        UpdateHook = (delegate* unmanaged[Cdecl]<nint, delegate* unmanaged[Cdecl]<nint, int, byte*, byte*, long, void>, nint, nint>)Export("sqlite3_update_hook");
+        ProgressHandler = (delegate* unmanaged[Cdecl]<
+            nint,
+            int,
+            delegate* unmanaged[Cdecl]<nint, int>,
+            nint,
+            void>)Export("sqlite3_progress_handler");
+        SetAuthorizer = (delegate* unmanaged[Cdecl]<
+            nint,
+            delegate* unmanaged[Cdecl]<nint, int, byte*, byte*, byte*, byte*, int>,
+            nint,
+            int>)Export("sqlite3_set_authorizer");
+        UpdateHook = (delegate* unmanaged[Cdecl]<
+            nint,
+            delegate* unmanaged[Cdecl]<nint, int, byte*, byte*, long, void>,
+            nint,
+            nint>)Export("sqlite3_update_hook");
         CreateCollationV2 = (delegate* unmanaged[Cdecl]<
-            nint, byte*, int, nint, delegate* unmanaged[Cdecl]<nint, int, byte*, int, byte*, int>, nint, int>)Export(
-                "sqlite3_create_collation_v2");
-        CreateFunctionV2 = (delegate* unmanaged[Cdecl]<nint, byte*, int, int, nint, delegate* unmanaged[Cdecl]<nint, int, nint*, void>, nint, nint, nint, int>)Export("sqlite3_create_function_v2");
+            nint,
+            byte*,
+            int,
+            nint,
+            delegate* unmanaged[Cdecl]<nint, int, byte*, int, byte*, int>,
+            nint,
+            int>)Export("sqlite3_create_collation_v2");
+        CreateFunctionV2 = (delegate* unmanaged[Cdecl]<
+            nint,
+            byte*,
+            int,
+            int,
+            nint,
+            delegate* unmanaged[Cdecl]<nint, int, nint*, void>,
+            nint,
+            nint,
+            nint,
+            int>)Export("sqlite3_create_function_v2");
         UserData = (delegate* unmanaged[Cdecl]<nint, nint>)Export("sqlite3_user_data");
         ResultInt64 = (delegate* unmanaged[Cdecl]<nint, long, void>)Export("sqlite3_result_int64");
         ResultBlob = (delegate* unmanaged[Cdecl]<nint, byte*, int, nint, void>)Export("sqlite3_result_blob");
@@ -191,12 +266,27 @@ internal sealed unsafe class SqliteLibrary
         ColumnValue = (delegate* unmanaged[Cdecl]<nint, int, nint>)Export("sqlite3_column_value");
         AggregateContext = (delegate* unmanaged[Cdecl]<nint, int, void*>)Export("sqlite3_aggregate_context");
         CreateWindowFunction = (delegate* unmanaged[Cdecl]<
-            nint, byte*, int, int, nint, delegate* unmanaged[Cdecl]<nint, int, nint*, void>, delegate* unmanaged[Cdecl]<nint, void>,
-            delegate* unmanaged[Cdecl]<nint, void>, delegate* unmanaged[Cdecl]<nint, int, nint*, void>, nint, int>)Export("sqlite3_create_window_function");
+            nint,
+            byte*,
+            int,
+            int,
+            nint,
+            delegate* unmanaged[Cdecl]<nint, int, nint*, void>,
+            delegate* unmanaged[Cdecl]<nint, void>,
+            delegate* unmanaged[Cdecl]<nint, void>,
+            delegate* unmanaged[Cdecl]<nint, int, nint*, void>,
+            nint,
+            int>)Export("sqlite3_create_window_function");
         ValueInt64 = (delegate* unmanaged[Cdecl]<nint, long>)Export("sqlite3_value_int64");
-        CreateModule = (delegate* unmanaged[Cdecl]<nint, byte*, nint, nint, nint, int>)Export("sqlite3_create_module_v2");
+        CreateModule = (delegate* unmanaged[Cdecl]<nint, byte*, nint, nint, nint, int>)Export(
+            "sqlite3_create_module_v2"
+        );
         DeclareVirtualTable = (delegate* unmanaged[Cdecl]<nint, byte*, int>)Export("sqlite3_declare_vtab");
-        WalHook = (delegate* unmanaged[Cdecl]<nint, delegate* unmanaged[Cdecl]<nint, nint, byte*, int, int>, nint, nint>)Export("sqlite3_wal_hook");
+        WalHook = (delegate* unmanaged[Cdecl]<
+            nint,
+            delegate* unmanaged[Cdecl]<nint, nint, byte*, int, int>,
+            nint,
+            nint>)Export("sqlite3_wal_hook");
         BackupInit = (delegate* unmanaged[Cdecl]<nint, byte*, nint, byte*, nint>)Export("sqlite3_backup_init");
         BackupStep = (delegate* unmanaged[Cdecl]<nint, int, int>)Export("sqlite3_backup_step");
         BackupFinish = (delegate* unmanaged[Cdecl]<nint, int>)Export("sqlite3_backup_finish");
@@ -204,8 +294,11 @@ internal sealed unsafe class SqliteLibrary
         MemoryHighwater = (delegate* unmanaged[Cdecl]<int, long>)Export("sqlite3_memory_highwater");
         HardHeapLimit = (delegate* unmanaged[Cdecl]<long, long>)Export("sqlite3_hard_heap_limit64");
         TraceV2 = (delegate* unmanaged[Cdecl]<
-            nint, uint, delegate* unmanaged[Cdecl]<uint, nint, nint, byte*, int>, nint, int>)
-            OptionalExport("sqlite3_trace_v2");
+            nint,
+            uint,
+            delegate* unmanaged[Cdecl]<uint, nint, nint, byte*, int>,
+            nint,
+            int>)OptionalExport("sqlite3_trace_v2");
         VfsFind = (delegate* unmanaged[Cdecl]<byte*, VfsTable*>)Export("sqlite3_vfs_find");
         VfsRegister = (delegate* unmanaged[Cdecl]<VfsTable*, int, int>)Export("sqlite3_vfs_register");
         VfsUnregister = (delegate* unmanaged[Cdecl]<VfsTable*, int>)Export("sqlite3_vfs_unregister");
@@ -216,7 +309,9 @@ internal sealed unsafe class SqliteLibrary
         SourceId = Text(((delegate* unmanaged[Cdecl]<byte*>)Export("sqlite3_sourceid"))());
         if (((delegate* unmanaged[Cdecl]<int>)Export("sqlite3_threadsafe"))() == 0)
         {
-            throw new SqliteLibraryException($"SQLite {Version} at '{name}' was built without threads (SQLITE_THREADSAFE=0). Give one that was built with them.");
+            throw new SqliteLibraryException(
+                $"SQLite {Version} at '{name}' was built without threads (SQLITE_THREADSAFE=0). Give one that was built with them."
+            );
         }
 
         CompileOptions = [.. ReadOptions()];
@@ -264,11 +359,12 @@ internal sealed unsafe class SqliteLibrary
                 return library;
             }
 
-            nint handle = path is null
-                ? LoadBundled()
-                : NativeLibrary.TryLoad(path, out nint found)
-                    ? found
-                    : throw new SqliteLibraryException($"No library of SQLite could be loaded from '{path}'. Give the path of a file such as libsqlite3.so.0, or none for the bundled one.");
+            nint handle =
+                path is null ? LoadBundled()
+                : NativeLibrary.TryLoad(path, out nint found) ? found
+                : throw new SqliteLibraryException(
+                    $"No library of SQLite could be loaded from '{path}'. Give the path of a file such as libsqlite3.so.0, or none for the bundled one."
+                );
             var loaded = new SqliteLibrary(handle, name);
             if (loaded._testControl != 0 && loaded.VersionNumber >= FirstWithOwnLocalTime)
             {
@@ -285,7 +381,12 @@ internal sealed unsafe class SqliteLibrary
     {
         nint address = (nint)Step;
         using var process = Process.GetCurrentProcess();
-        return process.Modules.Cast<ProcessModule>().FirstOrDefault(module => address >= module.BaseAddress && address < module.BaseAddress + module.ModuleMemorySize)?.FileName;
+        return process
+            .Modules.Cast<ProcessModule>()
+            .FirstOrDefault(module =>
+                address >= module.BaseAddress && address < module.BaseAddress + module.ModuleMemorySize
+            )
+            ?.FileName;
     }
 
     /// <summary>Calls <c>sqlite3_db_config</c> for an operation that takes a flag.</summary>
@@ -293,9 +394,26 @@ internal sealed unsafe class SqliteLibrary
     {
         int now;
         return StackVariadics
-            ? ((delegate* unmanaged[Cdecl]<nint, int, nint, nint, nint, nint, nint, nint, long, int*, int>)_databaseConfig)(
-                database, operation, 0, 0, 0, 0, 0, 0, value, &now)
-            : ((delegate* unmanaged[Cdecl]<nint, int, int, int*, int>)_databaseConfig)(database, operation, value, &now);
+            ? (
+                (delegate* unmanaged[Cdecl]<
+                    nint,
+                    int,
+                    nint,
+                    nint,
+                    nint,
+                    nint,
+                    nint,
+                    nint,
+                    long,
+                    int*,
+                    int>)_databaseConfig
+            )(database, operation, 0, 0, 0, 0, 0, 0, value, &now)
+            : ((delegate* unmanaged[Cdecl]<nint, int, int, int*, int>)_databaseConfig)(
+                database,
+                operation,
+                value,
+                &now
+            );
     }
 
     /// <summary>
@@ -310,14 +428,32 @@ internal sealed unsafe class SqliteLibrary
         const int Replaced = 2;
         if (_testControl == 0)
         {
-            throw new SqliteLibraryException($"SQLite {Version} at '{Name}' has no test control, so local time couldn't be the same on all nodes. Give another.");
+            throw new SqliteLibraryException(
+                $"SQLite {Version} at '{Name}' has no test control, so local time couldn't be the same on all nodes. Give another."
+            );
         }
 
         int how = VersionNumber >= FirstWithOwnLocalTime ? Replaced : Refused;
         _ = StackVariadics
-            ? ((delegate* unmanaged[Cdecl]<int, nint, nint, nint, nint, nint, nint, nint, long, delegate* unmanaged[Cdecl]<void*, int*, int>, int>)_testControl)(
-                LocalTimeFault, 0, 0, 0, 0, 0, 0, 0, how, &LocalTime.GetLocalTime)
-            : ((delegate* unmanaged[Cdecl]<int, int, delegate* unmanaged[Cdecl]<void*, int*, int>, int>)_testControl)(LocalTimeFault, how, &LocalTime.GetLocalTime);
+            ? (
+                (delegate* unmanaged[Cdecl]<
+                    int,
+                    nint,
+                    nint,
+                    nint,
+                    nint,
+                    nint,
+                    nint,
+                    nint,
+                    long,
+                    delegate* unmanaged[Cdecl]<void*, int*, int>,
+                    int>)_testControl
+            )(LocalTimeFault, 0, 0, 0, 0, 0, 0, 0, how, &LocalTime.GetLocalTime)
+            : ((delegate* unmanaged[Cdecl]<int, int, delegate* unmanaged[Cdecl]<void*, int*, int>, int>)_testControl)(
+                LocalTimeFault,
+                how,
+                &LocalTime.GetLocalTime
+            );
     }
 
     /// <summary>Disables query planner optimizations on a connection (<c>SQLITE_TESTCTRL_OPTIMIZATIONS</c>).</summary>
@@ -327,7 +463,9 @@ internal sealed unsafe class SqliteLibrary
     {
         const int Optimizations = 15;
         _ = StackVariadics
-            ? ((delegate* unmanaged[Cdecl]<int, nint, nint, nint, nint, nint, nint, nint, nint, long, int>)_testControl)(Optimizations, 0, 0, 0, 0, 0, 0, 0, database, optimizations)
+            ? (
+                (delegate* unmanaged[Cdecl]<int, nint, nint, nint, nint, nint, nint, nint, nint, long, int>)_testControl
+            )(Optimizations, 0, 0, 0, 0, 0, 0, 0, database, optimizations)
             : ((delegate* unmanaged[Cdecl]<int, nint, int, int>)_testControl)(Optimizations, database, optimizations);
     }
 
@@ -335,7 +473,8 @@ internal sealed unsafe class SqliteLibrary
     internal static string Text(byte* text) => Marshal.PtrToStringUTF8((nint)text) ?? string.Empty;
 
     /// <summary>Returns the bytes of a string that SQLite owns, up to its NUL.</summary>
-    internal static ReadOnlySpan<byte> Span(byte* text) => text == null ? default : MemoryMarshal.CreateReadOnlySpanFromNullTerminated(text);
+    internal static ReadOnlySpan<byte> Span(byte* text) =>
+        text == null ? default : MemoryMarshal.CreateReadOnlySpanFromNullTerminated(text);
 
     /// <summary>Encodes a string as NUL-terminated UTF-8.</summary>
     internal static byte[] Terminated(string text)
@@ -365,7 +504,9 @@ internal sealed unsafe class SqliteLibrary
     private static nint LoadBundled() =>
         NativeLibrary.TryLoad("e_sqlite3", typeof(SqliteLibrary).Assembly, null, out nint handle)
             ? handle
-            : throw new SqliteLibraryException("The bundled library of SQLite (e_sqlite3) isn't beside the program. Publish for this platform, or name another library.");
+            : throw new SqliteLibraryException(
+                "The bundled library of SQLite (e_sqlite3) isn't beside the program. Publish for this platform, or name another library."
+            );
 
     private IEnumerable<string> ReadOptions()
     {
@@ -385,12 +526,16 @@ internal sealed unsafe class SqliteLibrary
         }
     }
 
-    private static string Option(nint get, int position) => Text(((delegate* unmanaged[Cdecl]<int, byte*>)get)(position));
+    private static string Option(nint get, int position) =>
+        Text(((delegate* unmanaged[Cdecl]<int, byte*>)get)(position));
 
     private nint Export(string name) =>
         NativeLibrary.TryGetExport(_handle, name, out nint address)
             ? address
-            : throw new SqliteLibraryException($"'{Name}' has no function {name}: it isn't SQLite, or one that is too old or built without it.");
+            : throw new SqliteLibraryException(
+                $"'{Name}' has no function {name}: it isn't SQLite, or one that is too old or built without it."
+            );
 
-    private nint OptionalExport(string name) => NativeLibrary.TryGetExport(_handle, name, out nint address) ? address : 0;
+    private nint OptionalExport(string name) =>
+        NativeLibrary.TryGetExport(_handle, name, out nint address) ? address : 0;
 }

@@ -98,9 +98,7 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     /// <exception cref="SqliteException">The statement failed and has been reset.</exception>
     internal void Run()
     {
-        while (StepOrThrow())
-        {
-        }
+        while (StepOrThrow()) { }
 
         Reset();
     }
@@ -149,14 +147,15 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     internal int BindInteger(int position, long value) => _library.BindInt64(_handle, position, value);
 
     /// <summary>Returns the storage class of a column in the current row.</summary>
-    internal SqlValueKind Type(int column) => _library.ColumnType(_handle, column) switch
-    {
-        1 => SqlValueKind.Integer,
-        2 => SqlValueKind.Real,
-        3 => SqlValueKind.Text,
-        4 => SqlValueKind.Blob,
-        _ => SqlValueKind.Null,
-    };
+    internal SqlValueKind Type(int column) =>
+        _library.ColumnType(_handle, column) switch
+        {
+            1 => SqlValueKind.Integer,
+            2 => SqlValueKind.Real,
+            3 => SqlValueKind.Text,
+            4 => SqlValueKind.Blob,
+            _ => SqlValueKind.Null,
+        };
 
     /// <summary>Returns a column of the current row as a native value, valid until the next step.</summary>
     internal nint ValueHandle(int column) => _library.ColumnValue(_handle, column);
@@ -169,7 +168,10 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     internal ReadOnlySpan<byte> Bytes(int column)
     {
         // Don't read a blob as text: that appends a NUL and may reallocate it.
-        byte* bytes = _library.ColumnType(_handle, column) == 4 ? _library.ColumnBlob(_handle, column) : _library.ColumnText(_handle, column);
+        byte* bytes =
+            _library.ColumnType(_handle, column) == 4
+                ? _library.ColumnBlob(_handle, column)
+                : _library.ColumnText(_handle, column);
         if (bytes == null)
         {
             // Only the error code distinguishes NULL from a failed conversion
@@ -181,24 +183,27 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     }
 
     /// <summary>Returns a copy of a column in the current row.</summary>
-    internal SqlValue Value(int column) => Type(column) switch
-    {
-        SqlValueKind.Integer => SqlValue.FromInteger(Integer(column)),
-        SqlValueKind.Real => SqlValue.FromReal(Real(column)),
-        SqlValueKind.Text => SqlValue.FromText(Bytes(column).ToArray()),
-        SqlValueKind.Blob => SqlValue.FromBlob(Bytes(column).ToArray()),
-        _ => SqlValue.Null,
-    };
+    internal SqlValue Value(int column) =>
+        Type(column) switch
+        {
+            SqlValueKind.Integer => SqlValue.FromInteger(Integer(column)),
+            SqlValueKind.Real => SqlValue.FromReal(Real(column)),
+            SqlValueKind.Text => SqlValue.FromText(Bytes(column).ToArray()),
+            SqlValueKind.Blob => SqlValue.FromBlob(Bytes(column).ToArray()),
+            _ => SqlValue.Null,
+        };
 
     internal ReadOnlySpan<byte> Name(int column) => SqliteLibrary.Span(_library.ColumnName(_handle, column));
 
-    internal ReadOnlySpan<byte> DeclaredType(int column) => SqliteLibrary.Span(_library.ColumnDeclaredType(_handle, column));
+    internal ReadOnlySpan<byte> DeclaredType(int column) =>
+        SqliteLibrary.Span(_library.ColumnDeclaredType(_handle, column));
 
     /// <summary>
     /// Returns the table that a column comes from; empty for an expression, or if the library was built without column
     /// metadata.
     /// </summary>
-    internal ReadOnlySpan<byte> Table(int column) => _library.ColumnTable == null ? default : SqliteLibrary.Span(_library.ColumnTable(_handle, column));
+    internal ReadOnlySpan<byte> Table(int column) =>
+        _library.ColumnTable == null ? default : SqliteLibrary.Span(_library.ColumnTable(_handle, column));
 
     private int BindBytes(int position, ReadOnlySpan<byte> bytes, bool isText)
     {
@@ -207,9 +212,11 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
         fixed (byte* some = bytes)
         {
             byte* place = bytes.IsEmpty ? &nothing : some;
-            return ThrowIfOutOfMemory(isText
-                ? _library.BindText(_handle, position, place, bytes.Length, SqliteLibrary.Transient)
-                : _library.BindBlob(_handle, position, place, bytes.Length, SqliteLibrary.Transient));
+            return ThrowIfOutOfMemory(
+                isText
+                    ? _library.BindText(_handle, position, place, bytes.Length, SqliteLibrary.Transient)
+                    : _library.BindBlob(_handle, position, place, bytes.Length, SqliteLibrary.Transient)
+            );
         }
     }
 

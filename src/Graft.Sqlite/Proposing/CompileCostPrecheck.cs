@@ -35,7 +35,8 @@ internal sealed class CompileCostPrecheck
             SqlCommandKind kind = SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body);
             return kind == SqlCommandKind.Statements ? WhyNotCall(body, names)
                 : kind != SqlCommandKind.Transaction ? null
-                : TransactionCodec.Read(body, out _)
+                : TransactionCodec
+                    .Read(body, out _)
                     .Select(call => call.Body.IsEmpty ? null : WhyNotCall(call.Body, names))
                     .FirstOrDefault(static why => why is not null);
         }

@@ -18,8 +18,13 @@ internal static class DiskFullCommandFilter
         try
         {
             SqlCommandKind kind = SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body);
-            return kind == SqlCommandKind.Vacuum ? space?.HasSpaceToVacuum() ?? !isDiskFull
-                : !isDiskFull || (command.Length <= CommandBytesMax && (kind == SqlCommandKind.Accounts || (kind == SqlCommandKind.Statements && FreesSpace(body))));
+            return kind == SqlCommandKind.Vacuum
+                ? space?.HasSpaceToVacuum() ?? !isDiskFull
+                : !isDiskFull
+                    || (
+                        command.Length <= CommandBytesMax
+                        && (kind == SqlCommandKind.Accounts || (kind == SqlCommandKind.Statements && FreesSpace(body)))
+                    );
         }
         catch (SqlFormatException)
         {
@@ -70,10 +75,21 @@ internal static class DiskFullCommandFilter
             }
         }
 
-        return tokens.Is(sql, verb, "DELETE"u8) || tokens.Is(sql, verb, "DROP"u8) || tokens.Is(sql, verb, "SELECT"u8) || tokens.Is(sql, verb, "BEGIN"u8)
-            || tokens.Is(sql, verb, "COMMIT"u8) || tokens.Is(sql, verb, "END"u8) || tokens.Is(sql, verb, "ROLLBACK"u8) || tokens.Is(sql, verb, "SAVEPOINT"u8) || tokens.Is(sql, verb, "RELEASE"u8);
+        return tokens.Is(sql, verb, "DELETE"u8)
+            || tokens.Is(sql, verb, "DROP"u8)
+            || tokens.Is(sql, verb, "SELECT"u8)
+            || tokens.Is(sql, verb, "BEGIN"u8)
+            || tokens.Is(sql, verb, "COMMIT"u8)
+            || tokens.Is(sql, verb, "END"u8)
+            || tokens.Is(sql, verb, "ROLLBACK"u8)
+            || tokens.Is(sql, verb, "SAVEPOINT"u8)
+            || tokens.Is(sql, verb, "RELEASE"u8);
     }
 
     private static bool IsOtherVerb(ReadOnlySpan<byte> sql, SqlTokens tokens, int at) =>
-        tokens.Is(sql, at, "SELECT"u8) || tokens.Is(sql, at, "INSERT"u8) || tokens.Is(sql, at, "REPLACE"u8) || tokens.Is(sql, at, "UPDATE"u8) || tokens.Is(sql, at, "VALUES"u8);
+        tokens.Is(sql, at, "SELECT"u8)
+        || tokens.Is(sql, at, "INSERT"u8)
+        || tokens.Is(sql, at, "REPLACE"u8)
+        || tokens.Is(sql, at, "UPDATE"u8)
+        || tokens.Is(sql, at, "VALUES"u8);
 }

@@ -34,8 +34,13 @@ internal static class Description
 
             (authorizer.IsTrusted, authorizer.Refusal) = (false, null);
             int code = reader.Gate.TryPrepare(
-                SqliteLibrary.Preparable(
-                    sql), reader.Names, authorizer.Rights, isWrite: false, out SqliteStatement? statement, out _);
+                SqliteLibrary.Preparable(sql),
+                reader.Names,
+                authorizer.Rights,
+                isWrite: false,
+                out SqliteStatement? statement,
+                out _
+            );
             string? refusal = authorizer.Refusal ?? reader.Gate.Refusal;
             authorizer.IsTrusted = true;
             using (statement)
@@ -61,12 +66,21 @@ internal static class Description
     private static SqlDescription Of(SqliteStatement statement)
     {
         string?[] parameters = [.. Enumerable.Range(1, statement.ParameterCount).Select(statement.FullParameterName)];
-        SqlColumn[] columns = [.. Enumerable.Range(0, statement.ColumnCount).Select(column => new SqlColumn(
-            Encoding.UTF8.GetString(statement.Name(column)),
-            Encoding.UTF8.GetString(statement.DeclaredType(column)),
-            Encoding.UTF8.GetString(statement.Table(column))))];
-        return new SqlDescription(
-            parameters, columns) { IsExplain = statement.IsExplain, IsReadOnly = statement.IsReadOnly };
+        SqlColumn[] columns =
+        [
+            .. Enumerable
+                .Range(0, statement.ColumnCount)
+                .Select(column => new SqlColumn(
+                    Encoding.UTF8.GetString(statement.Name(column)),
+                    Encoding.UTF8.GetString(statement.DeclaredType(column)),
+                    Encoding.UTF8.GetString(statement.Table(column))
+                )),
+        ];
+        return new SqlDescription(parameters, columns)
+        {
+            IsExplain = statement.IsExplain,
+            IsReadOnly = statement.IsReadOnly,
+        };
     }
 
     private static SqlDescription Refused(int code, string message) =>

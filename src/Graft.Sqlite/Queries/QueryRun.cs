@@ -31,7 +31,8 @@ internal static class QueryRun
         ReaderQuery query,
         Action<byte[], ReaderHooks>? give,
         TimeSpan spent,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         var items = new SqlItemReader(new SqlByteReader(query.Items));
         items.Validate();
@@ -41,12 +42,20 @@ internal static class QueryRun
             TimeMax = head.TimeMax < SqlQuery.TimeCeiling ? head.TimeMax : SqlQuery.TimeCeiling,
 
             // A stream is never held in memory in full, so it needs no ceiling.
-            AnswerBytesMax = give is null ? Math.Min(head.AnswerBytesMax, SqlQuery.AnswerBytesCeiling) : head.AnswerBytesMax,
+            AnswerBytesMax = give is null
+                ? Math.Min(head.AnswerBytesMax, SqlQuery.AnswerBytesCeiling)
+                : head.AnswerBytesMax,
         };
         var state = new State(reader, head, give);
         reader.Answer.Begin(head.AnswerBytesMax);
         reader.Hooks.Begin(head.TimeMax > spent ? head.TimeMax - spent : TimeSpan.Zero, cancellation);
-        reader.Functions.Begin((long)Math.Max(FunctionStepsPerSecond, Math.Min(FunctionStepsMax, head.TimeMax.TotalSeconds * FunctionStepsPerSecond)));
+        reader.Functions.Begin(
+            (long)
+                Math.Max(
+                    FunctionStepsPerSecond,
+                    Math.Min(FunctionStepsMax, head.TimeMax.TotalSeconds * FunctionStepsPerSecond)
+                )
+        );
         TemporaryBudget.Current = reader.Share?.Temporary;
         try
         {
@@ -135,7 +144,12 @@ internal static class QueryRun
                 return;
             }
 
-            (reader.Hooks.Authorizer.IsTrusted, reader.Hooks.Authorizer.Refusal, reader.Hooks.Authorizer.SawCheck, reader.Hooks.Authorizer.Traits) = (false, null, false, StatementTraits.None);
+            (
+                reader.Hooks.Authorizer.IsTrusted,
+                reader.Hooks.Authorizer.Refusal,
+                reader.Hooks.Authorizer.SawCheck,
+                reader.Hooks.Authorizer.Traits
+            ) = (false, null, false, StatementTraits.None);
             int code = TryPrepare(reader, text[at..], out SqliteStatement? statement, out int used);
 
             // Prepare again, as in a write: SQLite's errors about a view's columns depend on the connection's history.
@@ -170,7 +184,11 @@ internal static class QueryRun
                 }
 
                 RunTimed(state, sql[(at - used)..at], statement, cost, traits);
-                isKept = isOnly && statement.IsReadOnly && !reader.Hooks.Authorizer.SawCheck && traits == StatementTraits.None;
+                isKept =
+                    isOnly
+                    && statement.IsReadOnly
+                    && !reader.Hooks.Authorizer.SawCheck
+                    && traits == StatementTraits.None;
             }
             finally
             {
@@ -189,12 +207,27 @@ internal static class QueryRun
     }
 
     private static int TryPrepare(
-        Reader reader, ReadOnlySpan<byte> text, out SqliteStatement? statement, out int used) =>
+        Reader reader,
+        ReadOnlySpan<byte> text,
+        out SqliteStatement? statement,
+        out int used
+    ) =>
         reader.Gate.TryPrepare(
-            text, reader.Names, reader.Hooks.Authorizer.Rights, isWrite: false, out statement, out used);
+            text,
+            reader.Names,
+            reader.Hooks.Authorizer.Rights,
+            isWrite: false,
+            out statement,
+            out used
+        );
 
     private static void RunTimed(
-        State state, ReadOnlySpan<byte> sql, SqliteStatement statement, in SqlCost cost, StatementTraits traits)
+        State state,
+        ReadOnlySpan<byte> sql,
+        SqliteStatement statement,
+        in SqlCost cost,
+        StatementTraits traits
+    )
     {
         StatementTimes? times = state.Reader.Times;
         (long began, long rows) = (times?.Now ?? 0, state.Rows);
@@ -256,7 +289,10 @@ internal static class QueryRun
         reader.Hooks.Authorizer.IsTrusted = true;
         state.Steps += statement.Steps;
         string? limit = state.Head.IsTooMany(state.Rows)
-            ? string.Create(CultureInfo.InvariantCulture, $"the query has more than {state.Head.RowsMax} rows; ask for fewer, or allow more")
+            ? string.Create(
+                CultureInfo.InvariantCulture,
+                $"the query has more than {state.Head.RowsMax} rows; ask for fewer, or allow more"
+            )
             : null;
         if (limit is null && code == ResultCode.Done)
         {
@@ -270,9 +306,10 @@ internal static class QueryRun
             }
         }
 
-        limit ??= answer.IsOverLimit
-            ? TooLong(state.Head)
-            : ResultCode.Primary(code) == ResultCode.TooBig && valueBytes < FixedSettings.ValueBytesMax ? Refusals.TooManyLongValues(cost.Words, valueBytes)
+        limit ??=
+            answer.IsOverLimit ? TooLong(state.Head)
+            : ResultCode.Primary(code) == ResultCode.TooBig && valueBytes < FixedSettings.ValueBytesMax
+                ? Refusals.TooManyLongValues(cost.Words, valueBytes)
             : null;
         if (limit is not null)
         {
@@ -290,7 +327,10 @@ internal static class QueryRun
     }
 
     private static string TooLong(SqlQueryHead head) =>
-        string.Create(CultureInfo.InvariantCulture, $"the answer would be longer than {head.AnswerBytesMax} bytes; ask for less, or allow more");
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"the answer would be longer than {head.AnswerBytesMax} bytes; ask for less, or allow more"
+        );
 
     private static void Fail(State state, int code)
     {
@@ -303,9 +343,15 @@ internal static class QueryRun
                 state.GiveBack();
                 break;
             case ResultCode.Interrupt:
-                state.Refuse(ResultCode.Interrupt, reader.Hooks.BlocksCheckpoint
-                    ? Refusals.InTheWay
-                    : string.Create(CultureInfo.InvariantCulture, $"the query ran for longer than {state.Head.TimeMax.TotalSeconds:0.###} s; narrow it, or allow more"));
+                state.Refuse(
+                    ResultCode.Interrupt,
+                    reader.Hooks.BlocksCheckpoint
+                        ? Refusals.InTheWay
+                        : string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"the query ran for longer than {state.Head.TimeMax.TotalSeconds:0.###} s; narrow it, or allow more"
+                        )
+                );
                 break;
             case ResultCode.Full:
                 state.Refuse(code, Refusals.TemporaryFull);
@@ -390,13 +436,16 @@ internal static class QueryRun
 
             give(Reader.Answer.End(0), Reader.Hooks);
             _given += length;
-            Reader.Answer.Begin(Head.AnswerBytesMax == int.MaxValue
-                ? int.MaxValue
-                : (int)Math.Max(SqlFormat.AnswerBytesMin, Head.AnswerBytesMax - _given));
+            Reader.Answer.Begin(
+                Head.AnswerBytesMax == int.MaxValue
+                    ? int.MaxValue
+                    : (int)Math.Max(SqlFormat.AnswerBytesMin, Head.AnswerBytesMax - _given)
+            );
             return true;
         }
 
-        internal void Fail(int code, string message) => Reader.Answer.WriteFailure(Item, code, Encoding.UTF8.GetBytes(message));
+        internal void Fail(int code, string message) =>
+            Reader.Answer.WriteFailure(Item, code, Encoding.UTF8.GetBytes(message));
 
         /// <summary>
         /// Yields the reader to waiting queries. The query can be restarted only if no chunk has been emitted.

@@ -17,7 +17,8 @@ internal sealed class QueryService(
     Action<SqliteException> failed,
     Func<ScratchBytes?> newScratch,
     TimeProvider time,
-    bool inline)
+    bool inline
+)
 {
     /// <summary>Statement timings, including the writer's.</summary>
     internal StatementTimes Times { get; } = new(time);
@@ -41,7 +42,11 @@ internal sealed class QueryService(
     /// <exception cref="SqliteException">The database could not be read.</exception>
     /// <exception cref="OperationCanceledException">The request was canceled.</exception>
     internal async ValueTask<SqlDescription> DescribeAsync(
-        ReadOnlyMemory<byte> sql, QueryPrincipal asker, string? user, CancellationToken cancellation)
+        ReadOnlyMemory<byte> sql,
+        QueryPrincipal asker,
+        string? user,
+        CancellationToken cancellation
+    )
     {
         (ReaderPool pool, Reader reader) = await readers().TakeAsync(asker, isStream: false, cancellation);
         SqlDescription? description = null;
@@ -51,7 +56,9 @@ internal sealed class QueryService(
 
     /// <inheritdoc cref="SqliteStateMachine.StreamAsync"/>
     internal async IAsyncEnumerable<SqlAnswer> StreamAsync(
-        SqlQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+        SqlQuery query,
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
         await foreach (SqlAnswer piece in Begin(SqlQueryCodec.ForReader(query), cancellation).ReadAsync())
         {
@@ -90,13 +97,16 @@ internal sealed class QueryService(
     }
 
     private async ValueTask<ReadOnlyMemory<byte>> RunAsync(
-        ReaderQuery query, Action<byte[], ReaderHooks>? give, CancellationToken cancellation)
+        ReaderQuery query,
+        Action<byte[], ReaderHooks>? give,
+        CancellationToken cancellation
+    )
     {
         TimeSpan spent = TimeSpan.Zero;
         while (true)
         {
-            (ReaderPool pool, Reader reader) =
-                await readers().TakeAsync(query.Asker, isStream: give is not null, cancellation);
+            (ReaderPool pool, Reader reader) = await readers()
+                .TakeAsync(query.Asker, isStream: give is not null, cancellation);
             long began = time.GetTimestamp();
             if (await RunAsync(pool, reader, query, give, spent, cancellation) is { } answer)
             {
@@ -115,7 +125,8 @@ internal sealed class QueryService(
         ReaderQuery query,
         Action<byte[], ReaderHooks>? give,
         TimeSpan spent,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         ReadOnlyMemory<byte>? answer = null;
         await UseAsync(pool, reader, query.User, () => answer = QueryRun.Run(reader, query, give, spent, cancellation));
@@ -133,9 +144,11 @@ internal sealed class QueryService(
             reader.Begin();
             await reader.Worker.RunAsync(() =>
             {
-                if (user is not null
+                if (
+                    user is not null
                     && accounts.Current.Accounts.GetValueOrDefault(user) is var account
-                    && account?.Rights.MayReadAll != true)
+                    && account?.Rights.MayReadAll != true
+                )
                 {
                     reader.LimitTo(new BytecodePermissionCheck(account, user, isQuery: true));
                 }

@@ -23,7 +23,13 @@ internal sealed class Reader : IDisposable
     private volatile bool _isReading;
 
     /// <summary>Takes ownership of a connection.</summary>
-    internal Reader(SqliteConnection connection, SqliteConnection functions, SqlRules rules, TimeProvider time, bool inline)
+    internal Reader(
+        SqliteConnection connection,
+        SqliteConnection functions,
+        SqlRules rules,
+        TimeProvider time,
+        bool inline
+    )
     {
         (Connection, Rules) = (connection, rules);
         Hooks = new ReaderHooks(connection, time);
@@ -156,7 +162,10 @@ internal sealed class Reader : IDisposable
     /// </remarks>
     internal void ReadFullText()
     {
-        List<string> indexes = TableShape.Column(Connection, "SELECT name FROM sqlite_master WHERE type='table' AND sql LIKE 'CREATE VIRTUAL%fts5%'");
+        List<string> indexes = TableShape.Column(
+            Connection,
+            "SELECT name FROM sqlite_master WHERE type='table' AND sql LIKE 'CREATE VIRTUAL%fts5%'"
+        );
         Hooks.Authorizer.BeginRun();
         foreach (string name in indexes)
         {
@@ -208,7 +217,13 @@ internal sealed class Reader : IDisposable
         string? schema = Connection.Scalar("PRAGMA schema_version");
         if (schema != _connectedSchema)
         {
-            WriterSession.Connect(Connection, TableShape.Column(Connection, "SELECT name FROM sqlite_master WHERE type='table' AND sql LIKE 'CREATE VIRTUAL%'"));
+            WriterSession.Connect(
+                Connection,
+                TableShape.Column(
+                    Connection,
+                    "SELECT name FROM sqlite_master WHERE type='table' AND sql LIKE 'CREATE VIRTUAL%'"
+                )
+            );
             _connectedSchema = schema;
         }
 

@@ -139,9 +139,14 @@ internal sealed unsafe class ReaderHooks : IDisposable
     {
         try
         {
-            return (int)Of(argument).Authorizer.Authorize(
-                (AuthorizerAction)action, SqliteLibrary.Span(first), SqliteLibrary.Span(second),
-                SqliteLibrary.Span(within));
+            return (int)
+                Of(argument)
+                    .Authorizer.Authorize(
+                        (AuthorizerAction)action,
+                        SqliteLibrary.Span(first),
+                        SqliteLibrary.Span(second),
+                        SqliteLibrary.Span(within)
+                    );
         }
         catch (Exception exception)
         {

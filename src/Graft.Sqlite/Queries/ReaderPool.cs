@@ -58,7 +58,11 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     /// <exception cref="ObjectDisposedException">The pool is retired and has no successor.</exception>
-    internal async ValueTask<(ReaderPool Pool, Reader Reader)> TakeAsync(QueryPrincipal asker, bool isStream, CancellationToken cancellation)
+    internal async ValueTask<(ReaderPool Pool, Reader Reader)> TakeAsync(
+        QueryPrincipal asker,
+        bool isStream,
+        CancellationToken cancellation
+    )
     {
         WaitingQuery? waiting = null;
         lock (_gate)
@@ -86,7 +90,9 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
         }
 
         using CancellationTokenRegistration registration = cancellation.UnsafeRegister(
-            static (state, token) => ((WaitingQuery)state!).Completion.TrySetCanceled(token), waiting);
+            static (state, token) => ((WaitingQuery)state!).Completion.TrySetCanceled(token),
+            waiting
+        );
         return await waiting.Completion.Task;
     }
 
@@ -176,7 +182,10 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
         lock (_gate)
         {
             (_retired, _next) = (true, next);
-            (idle, waiting) = ([.. _idle], [.. _shares.Values.SelectMany(static share => share.TakeAll()).OrderBy(static one => one.Number)]);
+            (idle, waiting) = (
+                [.. _idle],
+                [.. _shares.Values.SelectMany(static share => share.TakeAll()).OrderBy(static one => one.Number)]
+            );
             _idle.Clear();
             _waiting = 0;
         }
@@ -223,7 +232,9 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
         (reader.Share, reader.IsStream) = (share, isStream);
         reader.Hooks.ResetFlags();
         _busy.Add(reader);
-        _clock ??= watches ? time.CreateTimer(static pool => ((ReaderPool)pool!).CheckDeadlines(), this, CheckInterval, CheckInterval) : null;
+        _clock ??= watches
+            ? time.CreateTimer(static pool => ((ReaderPool)pool!).CheckDeadlines(), this, CheckInterval, CheckInterval)
+            : null;
         return reader;
     }
 
@@ -252,13 +263,19 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
         }
 
         long now = time.GetTimestamp();
-        return !_shares.Values.Any(other => other != share && (!other.IsIdle || time.GetElapsedTime(other.LastQueryAt, now) < ActivityWindow) && HeldRelativeTo(share, other) >= _reserved);
+        return !_shares.Values.Any(other =>
+            other != share
+            && (!other.IsIdle || time.GetElapsedTime(other.LastQueryAt, now) < ActivityWindow)
+            && HeldRelativeTo(share, other) >= _reserved
+        );
     }
 
     // Between different users, compare each user's total over all addresses. Between two addresses of one user, compare
     // per address.
     private int HeldRelativeTo(ReaderShare share, ReaderShare other) =>
-        share.Asker.User == other.Asker.User ? share.Busy : _busy.Count(reader => reader.Share!.Asker.User == share.Asker.User);
+        share.Asker.User == other.Asker.User
+            ? share.Busy
+            : _busy.Count(reader => reader.Share!.Asker.User == share.Asker.User);
 
     // Preempts the newest query, because it has done the least work.
     private void Preempt_NeedsLock(ReaderShare share, bool isStream)
@@ -272,8 +289,13 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
         foreach (Reader reader in _busy)
         {
             int held = HeldRelativeTo(reader.Share!, share);
-            if (reader.Share != share && !reader.Hooks.IsPreemptRequested && (!replacesStream || reader.IsStream)
-                && held >= most && held > HeldRelativeTo(share, reader.Share!) + asked + 1)
+            if (
+                reader.Share != share
+                && !reader.Hooks.IsPreemptRequested
+                && (!replacesStream || reader.IsStream)
+                && held >= most
+                && held > HeldRelativeTo(share, reader.Share!) + asked + 1
+            )
             {
                 (found, most) = (reader, held);
             }
@@ -332,7 +354,11 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
                 bool isStream = kind == 1;
                 if (share.TryPeek(isStream, out WaitingQuery? first))
                 {
-                    (int, int, long) held = (_busy.Count(reader => reader.Share!.Asker.User == share.Asker.User), share.Busy, first!.Number);
+                    (int, int, long) held = (
+                        _busy.Count(reader => reader.Share!.Asker.User == share.Asker.User),
+                        share.Busy,
+                        first!.Number
+                    );
                     if (held.CompareTo(least) < 0 && MayBegin_NeedsLock(share, isStream))
                     {
                         (next, least) = (first, held);

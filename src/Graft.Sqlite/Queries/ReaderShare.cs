@@ -23,7 +23,8 @@ internal sealed class ReaderShare(QueryPrincipal asker)
     internal void Add(WaitingQuery waiting) => (waiting.IsStream ? _streams : _queries).Enqueue(waiting);
 
     /// <summary>Gets the longest-waiting query of the given kind.</summary>
-    internal bool TryPeek(bool isStream, out WaitingQuery? first) => (isStream ? _streams : _queries).TryPeek(out first);
+    internal bool TryPeek(bool isStream, out WaitingQuery? first) =>
+        (isStream ? _streams : _queries).TryPeek(out first);
 
     internal void TakeFirst(bool isStream) => (isStream ? _streams : _queries).Dequeue();
 

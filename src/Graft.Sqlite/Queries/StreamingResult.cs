@@ -60,8 +60,7 @@ internal sealed class StreamingResult(ResultChunks pieces, Task running, Cancell
 #pragma warning disable CA1031 // Any error was already reported to the consumer.
         catch (Exception)
 #pragma warning restore CA1031
-        {
-        }
+        { }
 
         pieces.Dispose();
         wanted?.Dispose();

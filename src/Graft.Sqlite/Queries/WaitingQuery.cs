@@ -12,5 +12,6 @@ internal sealed class WaitingQuery(QueryPrincipal asker, bool isStream, long num
 
     internal long Number => number;
 
-    internal TaskCompletionSource<(ReaderPool Pool, Reader Reader)> Completion { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    internal TaskCompletionSource<(ReaderPool Pool, Reader Reader)> Completion { get; } =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

@@ -9,7 +9,12 @@ namespace Graft.Sqlite;
 /// Whether the table has triggers, so that SQLite may compute all rows of a statement before it inserts the first.
 /// </param>
 internal sealed record InsertTarget(
-    string Name, string RowId, IReadOnlyList<string> Columns, bool IsAutoincrement, bool HasTriggers)
+    string Name,
+    string RowId,
+    IReadOnlyList<string> Columns,
+    bool IsAutoincrement,
+    bool HasTriggers
+)
 {
     /// <summary>
     /// Whether the table has a self-referencing foreign key with ON DELETE SET NULL. SQLite rejects an orphan row in
@@ -35,8 +40,9 @@ internal sealed record InsertTarget(
     /// <returns>Null if there is no such table, or SQLite does not choose its rowids in the ordinary way.</returns>
     internal static InsertTarget? Find(SqliteConnection connection, IReadOnlyList<SchemaObject> objects, string name)
     {
-        SchemaObject table = objects.FirstOrDefault(
-            one => one.Type.AsSpan().SequenceEqual("table"u8) && IsNamed(one.Name, name));
+        SchemaObject table = objects.FirstOrDefault(one =>
+            one.Type.AsSpan().SequenceEqual("table"u8) && IsNamed(one.Name, name)
+        );
         bool isOfSystem = OwnNames.IsOurs(name) || name.StartsWith("sqlite_", StringComparison.Ordinal);
         if (table.Name is null || table.IsVirtual || isOfSystem)
         {
@@ -51,7 +57,9 @@ internal sealed record InsertTarget(
 
         string literal = exact.Replace("'", "''", StringComparison.Ordinal);
         List<string> columns = TableShape.Column(
-            connection, $"SELECT name FROM pragma_table_xinfo('{literal}') WHERE hidden=0");
+            connection,
+            $"SELECT name FROM pragma_table_xinfo('{literal}') WHERE hidden=0"
+        );
 
         // SQLite names the result column after the rowid's alias (generateColumnNames in select.c), or rowid if there
         // is none. An ordinary column named rowid cannot be distinguished from that.
@@ -67,8 +75,12 @@ internal sealed record InsertTarget(
 
         // SQLite chooses a rowid after the rows that triggers have inserted so far, which cannot be predicted. With a
         // BEFORE INSERT trigger, it evaluates the rowid twice (sqlite3Insert in insert.c).
-        if (hasTriggers && triggers.Any(
-            one => InsertsInto(one.Sql, name) || (IsNamed(one.Table, name) && RunsBeforeInsert(one.Sql))))
+        if (
+            hasTriggers
+            && triggers.Any(one =>
+                InsertsInto(one.Sql, name) || (IsNamed(one.Table, name) && RunsBeforeInsert(one.Sql))
+            )
+        )
         {
             return null;
         }
@@ -79,12 +91,17 @@ internal sealed record InsertTarget(
             columns.Contains(alias, StringComparer.OrdinalIgnoreCase) ? alias : rowId,
             columns,
             words.Has("autoincrement"),
-            hasTriggers)
+            hasTriggers
+        )
         {
-            HasKeyToItself = TableShape.Column(
-                connection,
-                $"SELECT 1 FROM pragma_foreign_key_list('{literal}') "
-                    + $"WHERE on_delete='SET NULL' AND \"table\"='{literal}' COLLATE NOCASE").Count > 0,
+            HasKeyToItself =
+                TableShape
+                    .Column(
+                        connection,
+                        $"SELECT 1 FROM pragma_foreign_key_list('{literal}') "
+                            + $"WHERE on_delete='SET NULL' AND \"table\"='{literal}' COLLATE NOCASE"
+                    )
+                    .Count > 0,
             Replaces = words.Has("replace"),
         };
     }
@@ -119,8 +136,7 @@ internal sealed record InsertTarget(
 
                 // An embedded quote is doubled, so conservatively treat any name with a quote as a match.
                 ReadOnlySpan<byte> table = SqlTokens.Name(statement, tokens[next]);
-                if (table.ContainsAny((byte)'"', (byte)'`', (byte)'\'')
-                    || NameText.Fold(NameText.Of(table)) == name)
+                if (table.ContainsAny((byte)'"', (byte)'`', (byte)'\'') || NameText.Fold(NameText.Of(table)) == name)
                 {
                     return true;
                 }
@@ -130,6 +146,5 @@ internal sealed record InsertTarget(
         return false;
     }
 
-    private static bool IsNamed(byte[] name, string folded) => NameText.Fold(
-        NameText.Of(name)) == folded;
+    private static bool IsNamed(byte[] name, string folded) => NameText.Fold(NameText.Of(name)) == folded;
 }

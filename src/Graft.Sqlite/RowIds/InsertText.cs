@@ -86,9 +86,13 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
     private bool IsInsert(ReadOnlySpan<byte> sql) => _tokens.Is(sql, 0, "INSERT"u8) || _tokens.Is(sql, 0, "REPLACE"u8);
 
     private bool KeepsSchema(ReadOnlySpan<byte> sql) =>
-        _tokens.Is(sql, 0, "SELECT"u8) || _tokens.Is(sql, 0, "UPDATE"u8) || _tokens.Is(sql, 0, "DELETE"u8)
-        || _tokens.Is(sql, 0, "WITH"u8) || _tokens.Is(sql, 0, "VALUES"u8)
-        || _tokens.Is(sql, 0, "SAVEPOINT"u8) || _tokens.Is(sql, 0, "RELEASE"u8);
+        _tokens.Is(sql, 0, "SELECT"u8)
+        || _tokens.Is(sql, 0, "UPDATE"u8)
+        || _tokens.Is(sql, 0, "DELETE"u8)
+        || _tokens.Is(sql, 0, "WITH"u8)
+        || _tokens.Is(sql, 0, "VALUES"u8)
+        || _tokens.Is(sql, 0, "SAVEPOINT"u8)
+        || _tokens.Is(sql, 0, "RELEASE"u8);
 
     // Returns the folded name after INSERT INTO, and the index of the next token. Returns null if it is not a table in
     // the main database.
@@ -133,9 +137,12 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
 
         // Skip rows with COLLATE: whether SQLite resolves a collation, which may be unknown, can depend on the row's
         // other values.
-        if (find(name) is not { } table || table.Columns.Count >= ColumnsMax
+        if (
+            find(name) is not { } table
+            || table.Columns.Count >= ColumnsMax
             || (table.HasKeyToItself && (table.Replaces || Has(sql, 0, "REPLACE"u8)))
-            || Has(sql, next, "COLLATE"u8))
+            || Has(sql, next, "COLLATE"u8)
+        )
         {
             return false;
         }
@@ -148,8 +155,9 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
         string rowId = TableShape.Quoted(table.RowId);
         if (_tokens.Is(sql, next, "DEFAULT"u8))
         {
-            return _tokens.Is(sql, next + 1, "VALUES"u8) && Ends(sql, next + 2) && Replace(
-                next, next + 1, $"({rowId}) VALUES ({call})");
+            return _tokens.Is(sql, next + 1, "VALUES"u8)
+                && Ends(sql, next + 2)
+                && Replace(next, next + 1, $"({rowId}) VALUES ({call})");
         }
 
         // The position of the rowid in each row. If it is -1, the rowid is appended after the last value.
@@ -183,14 +191,20 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
             }
         }
 
-        return _tokens.Is(sql, next, "VALUES"u8) && TryWriteRows(sql, next + 1, position, count, firstCall, call)
-
+        return _tokens.Is(sql, next, "VALUES"u8)
+            && TryWriteRows(sql, next + 1, position, count, firstCall, call)
             // A row's id cannot be chosen in advance if earlier rows specify their own ids.
             && !(isComputedFirst && _rows > 1 && _hasOwnIds);
     }
 
     private bool TryReadColumns(
-        ReadOnlySpan<byte> sql, int open, int end, InsertTarget table, out int position, out int count)
+        ReadOnlySpan<byte> sql,
+        int open,
+        int end,
+        InsertTarget table,
+        out int position,
+        out int count
+    )
     {
         (position, count) = (-1, 0);
         var known = new HashSet<string>(table.Columns.Select(NameText.Fold), StringComparer.Ordinal);
@@ -202,7 +216,8 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
             }
 
             bool isColumn = known.Contains(NameText.Fold(column));
-            bool isRowId = column.Equals(table.RowId, StringComparison.OrdinalIgnoreCase)
+            bool isRowId =
+                column.Equals(table.RowId, StringComparison.OrdinalIgnoreCase)
                 || (!isColumn && NameText.Fold(column) is "rowid" or "_rowid_" or "oid");
             if ((!isColumn && !isRowId) || (isRowId && position >= 0))
             {
@@ -218,8 +233,7 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
 
     private static string Literal(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
 
-    private bool TryWriteRows(
-        ReadOnlySpan<byte> sql, int next, int position, int count, string firstCall, string call)
+    private bool TryWriteRows(ReadOnlySpan<byte> sql, int next, int position, int count, string firstCall, string call)
     {
         (_rows, _hasOwnIds) = (0, false);
         while (true)

@@ -10,7 +10,15 @@ internal static class Modules
 {
     private static readonly HashSet<string> Allowed = new(StringComparer.OrdinalIgnoreCase)
     {
-        "fts3", "fts4", "fts5", "fts4aux", "fts5vocab", "rtree", "rtree_i32", "json_each", "json_tree",
+        "fts3",
+        "fts4",
+        "fts5",
+        "fts4aux",
+        "fts5vocab",
+        "rtree",
+        "rtree_i32",
+        "json_each",
+        "json_tree",
     };
 
     private static readonly string[] OfFullText5 = ["data", "idx", "content", "docsize", "config"];
@@ -28,7 +36,9 @@ internal static class Modules
         }
 
         int keyword = sql.IndexOf("USING", StringComparison.OrdinalIgnoreCase);
-        return keyword < 0 ? sql : sql[(keyword + "USING".Length)..].TrimStart().Split(['(', ' ', '\n', '\t', '\r'], 2)[0];
+        return keyword < 0
+            ? sql
+            : sql[(keyword + "USING".Length)..].TrimStart().Split(['(', ' ', '\n', '\t', '\r'], 2)[0];
     }
 
     /// <summary>
@@ -54,13 +64,14 @@ internal static class Modules
 
     /// <summary>Returns the suffixes, without the underscore, of a virtual table's shadow tables.</summary>
     /// <param name="sql">The table's SQL as stored in the schema.</param>
-    internal static IReadOnlyList<string> ShadowsOf(string sql) => Of(sql)?.ToUpperInvariant() switch
-    {
-        "FTS5" => OfFullText5,
-        "FTS3" or "FTS4" => OfFullText,
-        "RTREE" or "RTREE_I32" or "GEOPOLY" => OfTree,
-        _ => [],
-    };
+    internal static IReadOnlyList<string> ShadowsOf(string sql) =>
+        Of(sql)?.ToUpperInvariant() switch
+        {
+            "FTS5" => OfFullText5,
+            "FTS3" or "FTS4" => OfFullText,
+            "RTREE" or "RTREE_I32" or "GEOPOLY" => OfTree,
+            _ => [],
+        };
 
     /// <summary>
     /// Returns the shadow table suffixes under a rule set, for decisions that all nodes must make identically.
@@ -69,7 +80,9 @@ internal static class Modules
     /// <param name="rules">The active rule set.</param>
     internal static IReadOnlyList<string> ShadowsOf(string sql, SqlRules rules) =>
         rules.ReadsVirtualTables ? ShadowsOf(sql)
-        : sql.Contains("fts5", StringComparison.OrdinalIgnoreCase) && !sql.Contains("fts5vocab", StringComparison.OrdinalIgnoreCase) ? OfFullText5
+        : sql.Contains("fts5", StringComparison.OrdinalIgnoreCase)
+        && !sql.Contains("fts5vocab", StringComparison.OrdinalIgnoreCase)
+            ? OfFullText5
         : sql.Contains("fts", StringComparison.OrdinalIgnoreCase) ? OfFullText
         : sql.Contains("rtree", StringComparison.OrdinalIgnoreCase) ? OfTree
         : [];
@@ -80,7 +93,8 @@ internal static class Modules
 
     /// <summary>Returns the reason a function is forbidden in both writes and queries; null if it is allowed.</summary>
     internal static string? WhyNotCall(ReadOnlySpan<byte> function) =>
-        OwnNames.Is(function, "load_extension"u8) || OwnNames.Is(function, "fts3_tokenizer"u8) ? $"{Encoding.UTF8.GetString(function)} {Refusals.Code}"
+        OwnNames.Is(function, "load_extension"u8) || OwnNames.Is(function, "fts3_tokenizer"u8)
+            ? $"{Encoding.UTF8.GetString(function)} {Refusals.Code}"
         : OwnNames.BeginsWith(function, "geopoly_"u8) ? $"{Encoding.UTF8.GetString(function)} {Refusals.Endless}"
         : null;
 

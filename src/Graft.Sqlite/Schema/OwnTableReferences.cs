@@ -7,8 +7,7 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal static class OwnTableReferences
 {
-    private const string Children =
-        """
+    private const string Children = """
         SELECT m.name FROM sqlite_master AS m, pragma_foreign_key_list(m.name) AS k
         WHERE m.type='table' AND m.sql LIKE '%\_graft\_%' ESCAPE '\' AND k."table" LIKE '\_graft\_%' ESCAPE '\'
         ORDER BY m.name

@@ -11,15 +11,24 @@ internal static class PragmaNames
 {
     private static readonly string[] Reserved =
     [
-        "pragma_foreign_key_check", "pragma_foreign_key_list", "pragma_index_info", "pragma_index_list",
-        "pragma_index_xinfo", "pragma_page_count", "pragma_table_info", "pragma_table_list", "pragma_table_xinfo",
+        "pragma_foreign_key_check",
+        "pragma_foreign_key_list",
+        "pragma_index_info",
+        "pragma_index_list",
+        "pragma_index_xinfo",
+        "pragma_page_count",
+        "pragma_table_info",
+        "pragma_table_list",
+        "pragma_table_xinfo",
     ];
 
     /// <summary>The reason to reject a schema; null if it uses no reserved name.</summary>
     internal static string? FindConflict(IEnumerable<SchemaObject> objects) =>
-        objects.Where(static one => OwnNames.BeginsWith(one.Name, "pragma_"u8))
+        objects
+            .Where(static one => OwnNames.BeginsWith(one.Name, "pragma_"u8))
             .Select(static one => Array.Find(Reserved, name => Ascii.EqualsIgnoreCase(one.Name, name)))
-            .FirstOrDefault(static name => name is not null) is { } conflict
+            .FirstOrDefault(static name => name is not null)
+            is { } conflict
             ? $"the name {conflict} is reserved, because it would hide SQLite's function of that name; use another name"
             : null;
 }

@@ -20,7 +20,8 @@ namespace Graft.Sqlite;
 internal static class SchemaFunctions
 {
     // These only read their argument: a full-text cursor or an R-tree node.
-    private const string Harmless = "'bm25', 'highlight', 'snippet', 'offsets', 'matchinfo', 'match', 'fts5_get_locale', 'rtreedepth', 'rtreenode'";
+    private const string Harmless =
+        "'bm25', 'highlight', 'snippet', 'offsets', 'matchinfo', 'match', 'fts5_get_locale', 'rtreedepth', 'rtreenode'";
 
     // optimize writes, but needs a full-text cursor, which a default or CHECK does not have. fts5 needs a pointer,
     // which SQL cannot supply. rtreecheck reads a whole index.
@@ -33,15 +34,23 @@ internal static class SchemaFunctions
 
     /// <summary>Whether all of a library's unmarked functions are listed here.</summary>
     internal static bool AreKnown(SqliteLibrary library) => Known.GetOrAdd(library, static library =>
-    {
-        using SqliteConnection memory = SqliteConnection.Open(library, ":memory:", OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, vfs: null);
-        return memory.TryPrepare(Encoding.UTF8.GetBytes(Unknown), keep: false, out SqliteStatement? count, out _) == ResultCode.Ok && IsZero(count!);
-    });
+        {
+            using SqliteConnection memory = SqliteConnection.Open(
+                library,
+                ":memory:",
+                OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex,
+                vfs: null
+            );
+            return memory.TryPrepare(Encoding.UTF8.GetBytes(Unknown), keep: false, out SqliteStatement? count, out _)
+                    == ResultCode.Ok
+                && IsZero(count!);
+        });
 
     /// <summary>Returns the reason a view or trigger may not call a function; null if it may.</summary>
     internal static string? WhyNotCall(ReadOnlySpan<byte> function) =>
         OwnNames.Is(function, "optimize"u8) || OwnNames.Is(function, "fts5"u8) || OwnNames.Is(function, "rtreecheck"u8)
-            ? $"unsafe use of {Encoding.UTF8.GetString(function)}() in a view or trigger" : null;
+            ? $"unsafe use of {Encoding.UTF8.GetString(function)}() in a view or trigger"
+            : null;
 
     private static bool IsZero(SqliteStatement count)
     {

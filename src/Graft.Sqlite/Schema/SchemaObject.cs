@@ -8,16 +8,30 @@ namespace Graft.Sqlite;
 /// <param name="RootPage">Its root page, which differs between nodes; 0 if it has none.</param>
 internal readonly record struct SchemaObject(byte[] Type, byte[] Name, byte[] Table, byte[] Sql, long RootPage)
 {
-    internal bool IsVirtual => NameComparer.Instance.Equals(Sql.AsSpan(0, Math.Min(Sql.Length, "CREATE VIRTUAL".Length)), "CREATE VIRTUAL"u8.ToArray());
+    internal bool IsVirtual =>
+        NameComparer.Instance.Equals(
+            Sql.AsSpan(0, Math.Min(Sql.Length, "CREATE VIRTUAL".Length)),
+            "CREATE VIRTUAL"u8.ToArray()
+        );
 
     /// <summary>Reads all objects, in an order that is the same on every node.</summary>
     internal static SchemaObject[] ReadAll(SqliteConnection connection)
     {
         var objects = new List<SchemaObject>();
-        using SqliteStatement read = connection.Prepare("SELECT type, name, tbl_name, sql, rootpage FROM sqlite_master ORDER BY type, name");
+        using SqliteStatement read = connection.Prepare(
+            "SELECT type, name, tbl_name, sql, rootpage FROM sqlite_master ORDER BY type, name"
+        );
         while (read.StepOrThrow())
         {
-            objects.Add(new SchemaObject(read.Bytes(0).ToArray(), read.Bytes(1).ToArray(), read.Bytes(2).ToArray(), read.Bytes(3).ToArray(), read.Integer(4)));
+            objects.Add(
+                new SchemaObject(
+                    read.Bytes(0).ToArray(),
+                    read.Bytes(1).ToArray(),
+                    read.Bytes(2).ToArray(),
+                    read.Bytes(3).ToArray(),
+                    read.Integer(4)
+                )
+            );
         }
 
         return [.. objects];

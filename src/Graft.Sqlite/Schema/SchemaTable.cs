@@ -29,10 +29,12 @@ internal static unsafe class SchemaTable
     private const int MethodCount = 19;
 
     private static readonly byte[] Shape = SqliteLibrary.Terminated(
-        "CREATE TABLE x(type text, name text, tbl_name text, rootpage int, sql text)");
+        "CREATE TABLE x(type text, name text, tbl_name text, rootpage int, sql text)"
+    );
     private static readonly byte[] Rows = Encoding.UTF8.GetBytes(
         "SELECT type, name, tbl_name, rootpage, sql, rowid FROM main.sqlite_master"
-        + " WHERE substr(tbl_name, 1, 7)<>'_graft_' ORDER BY rowid");
+            + " WHERE substr(tbl_name, 1, 7)<>'_graft_' ORDER BY rowid"
+    );
 
     private static readonly nint Module = MakeModule();
 

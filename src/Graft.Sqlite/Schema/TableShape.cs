@@ -11,10 +11,15 @@ internal static class TableShape
     internal static string? RowIdOf(SqliteConnection connection, string table)
     {
         // In a WITHOUT ROWID table, the primary key index is the table itself and has no row in the schema.
-        bool hasRowId = connection.Scalar(
-            $"SELECT 1 FROM pragma_index_list({Literal(table)}) AS i WHERE i.origin='pk' AND NOT EXISTS (SELECT 1 FROM sqlite_master AS m WHERE m.type='index' AND m.name=i.name)") is null;
+        bool hasRowId =
+            connection.Scalar(
+                $"SELECT 1 FROM pragma_index_list({Literal(table)}) AS i WHERE i.origin='pk' AND NOT EXISTS (SELECT 1 FROM sqlite_master AS m WHERE m.type='index' AND m.name=i.name)"
+            )
+            is null;
         List<string> names = Column(connection, $"SELECT name FROM pragma_table_xinfo({Literal(table)})");
-        return hasRowId ? RowIdNames.FirstOrDefault(name => !names.Contains(name, StringComparer.OrdinalIgnoreCase)) : null;
+        return hasRowId
+            ? RowIdNames.FirstOrDefault(name => !names.Contains(name, StringComparer.OrdinalIgnoreCase))
+            : null;
     }
 
     /// <summary>Returns the names of the stored columns.</summary>

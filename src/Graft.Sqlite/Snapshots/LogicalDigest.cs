@@ -7,7 +7,12 @@ namespace Graft.Sqlite;
 /// A digest of the database's contents as clients see them. It ignores page layout, free space and Graft's internal
 /// tables (docs/internals/sqlite.md, section 14).
 /// </summary>
-internal sealed class LogicalDigest(Reader reader, TimeProvider time, long bytesPerSecond, Action<SqliteException>? failed = null) : IStateDigest
+internal sealed class LogicalDigest(
+    Reader reader,
+    TimeProvider time,
+    long bytesPerSecond,
+    Action<SqliteException>? failed = null
+) : IStateDigest
 {
     private const int PaceBytes = 1024 * 1024;
 
@@ -42,7 +47,10 @@ internal sealed class LogicalDigest(Reader reader, TimeProvider time, long bytes
         catch (SqliteException interrupted) when (ResultCode.Primary(interrupted.Code) == ResultCode.Interrupt)
         {
             cancellation.ThrowIfCancellationRequested();
-            throw new SqliteException(interrupted.Code, "It held back the WAL for too long; the next comparison begins anew.");
+            throw new SqliteException(
+                interrupted.Code,
+                "It held back the WAL for too long; the next comparison begins anew."
+            );
         }
         catch (SqliteException unread)
         {
@@ -60,7 +68,8 @@ internal sealed class LogicalDigest(Reader reader, TimeProvider time, long bytes
         await AddRowsAsync(
             connection,
             $"SELECT type, name, tbl_name, sql FROM sqlite_master WHERE tbl_name NOT LIKE '\\_graft\\_%' ESCAPE '\\' ORDER BY type, name",
-            cancellation);
+            cancellation
+        );
         foreach (string table in Tables(connection))
         {
             AddText(NameText.Bytes(table));
@@ -71,9 +80,11 @@ internal sealed class LogicalDigest(Reader reader, TimeProvider time, long bytes
         }
     }
 
-    private static List<string> Tables(SqliteConnection connection) => TableShape.Column(
-        connection,
-        "SELECT name FROM sqlite_master WHERE type='table' AND name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND sql NOT LIKE 'CREATE VIRTUAL%' ORDER BY name");
+    private static List<string> Tables(SqliteConnection connection) =>
+        TableShape.Column(
+            connection,
+            "SELECT name FROM sqlite_master WHERE type='table' AND name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND sql NOT LIKE 'CREATE VIRTUAL%' ORDER BY name"
+        );
 
     // A full scan in the order of the table's own b-tree: of the rowid, or of the primary key where there's none.
     // A table may have as many columns as a result, which leaves no room for the rowid: then it is scanned twice.

@@ -15,7 +15,8 @@ internal static class OwnPages
         head.Length >= HeaderBytes && head.StartsWith("SQLite format 3\0"u8);
 
     /// <summary>Whether a database has a different page format.</summary>
-    internal static bool Lacks(SqliteConnection database) => database.Scalar("PRAGMA page_size") != PageSize || database.Scalar("PRAGMA auto_vacuum") != "0";
+    internal static bool Lacks(SqliteConnection database) =>
+        database.Scalar("PRAGMA page_size") != PageSize || database.Scalar("PRAGMA auto_vacuum") != "0";
 
     /// <summary>
     /// Converts a database to this page format in place. Tables without an INTEGER PRIMARY KEY may get new rowids
@@ -32,7 +33,8 @@ internal static class OwnPages
     /// The database. It must not be in WAL mode, in which SQLite does not change the page format.
     /// </param>
     /// <param name="path">The file to create. It must not exist yet.</param>
-    internal static void Copy(SqliteConnection database, string path) => database.Execute($"{Settings}; VACUUM INTO '{path.Replace("'", "''", StringComparison.Ordinal)}'");
+    internal static void Copy(SqliteConnection database, string path) =>
+        database.Execute($"{Settings}; VACUUM INTO '{path.Replace("'", "''", StringComparison.Ordinal)}'");
 
     private static string Settings => $"PRAGMA page_size={PageSize}; PRAGMA auto_vacuum=NONE";
 }

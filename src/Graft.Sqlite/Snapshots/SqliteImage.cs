@@ -4,7 +4,12 @@ using Graft.Storage;
 namespace Graft.Sqlite;
 
 /// <summary>A captured state, held by a reader's snapshot and copied page by page on demand.</summary>
-internal sealed class SqliteImage(Reader reader, ConnectionFactory factory, Generations files, Action<SqliteException> failed) : IStateImage
+internal sealed class SqliteImage(
+    Reader reader,
+    ConnectionFactory factory,
+    Generations files,
+    Action<SqliteException> failed
+) : IStateImage
 {
     private const int CopyBytes = 1024 * 1024;
 
@@ -41,7 +46,10 @@ internal sealed class SqliteImage(Reader reader, ConnectionFactory factory, Gene
         {
             if (IntegrityCheck.Verdict(copy) is { } damage)
             {
-                throw new SqliteException(ResultCode.Corrupt, $"The database is damaged, and can't be a snapshot: {damage}");
+                throw new SqliteException(
+                    ResultCode.Corrupt,
+                    $"The database is damaged, and can't be a snapshot: {damage}"
+                );
             }
         }
     }
@@ -51,7 +59,12 @@ internal sealed class SqliteImage(Reader reader, ConnectionFactory factory, Gene
     /// <param name="change">Modifies the private copy.</param>
     /// <param name="cancellation">Cancels the operation.</param>
     /// <param name="vacuum">Whether to omit free pages.</param>
-    internal async ValueTask WriteAsync(Stream image, Action<SqliteConnection> change, CancellationToken cancellation, bool vacuum = false)
+    internal async ValueTask WriteAsync(
+        Stream image,
+        Action<SqliteConnection> change,
+        CancellationToken cancellation,
+        bool vacuum = false
+    )
     {
         Reader open = _reader ?? throw new ObjectDisposedException(nameof(SqliteImage));
         string copy = files.NewImage();
@@ -108,7 +121,11 @@ internal sealed class SqliteImage(Reader reader, ConnectionFactory factory, Gene
     /// <exception cref="KeyNotFoundException">
     /// One of <paramref name="tables"/> does not exist. Nothing was written.
     /// </exception>
-    internal async ValueTask DumpAsync(Stream target, IReadOnlyCollection<string> tables, CancellationToken cancellation)
+    internal async ValueTask DumpAsync(
+        Stream target,
+        IReadOnlyCollection<string> tables,
+        CancellationToken cancellation
+    )
     {
         Reader open = _reader ?? throw new ObjectDisposedException(nameof(SqliteImage));
         string copy = files.NewImage();
@@ -132,9 +149,7 @@ internal sealed class SqliteImage(Reader reader, ConnectionFactory factory, Gene
             {
                 await open.Worker.RunAsync(() =>
                 {
-                    while ((goesOn = statements.MoveNext()) && text.WrittenCount < CopyBytes)
-                    {
-                    }
+                    while ((goesOn = statements.MoveNext()) && text.WrittenCount < CopyBytes) { }
                 });
                 await target.WriteAsync(text.WrittenMemory, cancellation);
             }

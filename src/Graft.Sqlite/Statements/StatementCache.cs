@@ -37,7 +37,12 @@ internal sealed class StatementCache(int capacity) : IDisposable
             Clear();
         }
 
-        if (IsPaused || !_byText.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(sql, out LinkedListNode<CachedStatement>? node))
+        if (
+            IsPaused
+            || !_byText
+                .GetAlternateLookup<ReadOnlySpan<byte>>()
+                .TryGetValue(sql, out LinkedListNode<CachedStatement>? node)
+        )
         {
             statement = null;
             return false;
@@ -83,7 +88,9 @@ internal sealed class StatementCache(int capacity) : IDisposable
         _byText.Clear();
     }
 
-    private sealed class TextComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
+    private sealed class TextComparer
+        : IEqualityComparer<byte[]>,
+            IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
     {
         public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
 

@@ -12,7 +12,15 @@ internal static class CodePageGuess
 {
     private const int ExcerptLength = 24;
     private const int ReadingsMax = 3;
-    private static readonly string[] Names = ["windows-1252", "windows-1250", "windows-1251", "windows-1254", "shift_jis", "gb18030"];
+    private static readonly string[] Names =
+    [
+        "windows-1252",
+        "windows-1250",
+        "windows-1251",
+        "windows-1254",
+        "shift_jis",
+        "gb18030",
+    ];
     private static readonly bool[] IsSameEverywhere = FindSame();
 
     /// <param name="stream">The file, positioned at its start.</param>
@@ -21,7 +29,12 @@ internal static class CodePageGuess
     /// <exception cref="FormatException">The characters depend on the code page.</exception>
     internal static TextEncoding Find(Stream stream, long line, string advice)
     {
-        using var text = new StreamReader(stream, Encoding.Latin1, detectEncodingFromByteOrderMarks: false, leaveOpen: true);
+        using var text = new StreamReader(
+            stream,
+            Encoding.Latin1,
+            detectEncodingFromByteOrderMarks: false,
+            leaveOpen: true
+        );
         var word = new StringBuilder();
         long at = 1;
         bool hasUtf8 = false;
@@ -39,9 +52,11 @@ internal static class CodePageGuess
                 byte[] bytes = Encoding.Latin1.GetBytes(word.ToString());
                 if (!IsLatin(bytes))
                 {
-                    throw new FormatException(hasUtf8 || IsUtf8(bytes)
-                        ? $"line {Number(line)} isn't UTF-8, though other lines are: it holds a byte of another encoding"
-                        : $"line {Number(at)} isn't UTF-8, and its letters depend on the code page: {Readings(bytes)}; {advice}");
+                    throw new FormatException(
+                        hasUtf8 || IsUtf8(bytes)
+                            ? $"line {Number(line)} isn't UTF-8, though other lines are: it holds a byte of another encoding"
+                            : $"line {Number(at)} isn't UTF-8, and its letters depend on the code page: {Readings(bytes)}; {advice}"
+                    );
                 }
 
                 hasUtf8 |= IsUtf8(bytes);
@@ -59,7 +74,8 @@ internal static class CodePageGuess
 
     private static string Number(long line) => line.ToString("N0", CultureInfo.InvariantCulture);
 
-    private static bool IsUtf8(byte[] word) => word.AsSpan().ContainsAnyInRange((byte)0x80, (byte)0xFF) && System.Text.Unicode.Utf8.IsValid(word);
+    private static bool IsUtf8(byte[] word) =>
+        word.AsSpan().ContainsAnyInRange((byte)0x80, (byte)0xFF) && System.Text.Unicode.Utf8.IsValid(word);
 
     // Accepts words such as Köln, café, it’s and 5 €: Latin letters, some of them accented. A word of only non-ASCII
     // letters is in another alphabet.
@@ -89,12 +105,18 @@ internal static class CodePageGuess
         return accented <= Math.Max(plain, 1);
     }
 
-    private static string Readings(byte[] word) => string.Join(", ", Names
-        .Select(name => (Name: name, Text: TryRead(name, word)))
-        .Where(static reading => reading.Text is not null)
-        .DistinctBy(static reading => reading.Text, StringComparer.Ordinal)
-        .Take(ReadingsMax)
-        .Select(static reading => $"'{(reading.Text!.Length > ExcerptLength ? $"{reading.Text[..ExcerptLength]}..." : reading.Text)}' in {reading.Name}"));
+    private static string Readings(byte[] word) =>
+        string.Join(
+            ", ",
+            Names
+                .Select(name => (Name: name, Text: TryRead(name, word)))
+                .Where(static reading => reading.Text is not null)
+                .DistinctBy(static reading => reading.Text, StringComparer.Ordinal)
+                .Take(ReadingsMax)
+                .Select(static reading =>
+                    $"'{(reading.Text!.Length > ExcerptLength ? $"{reading.Text[..ExcerptLength]}..." : reading.Text)}' in {reading.Name}"
+                )
+        );
 
     private static string? TryRead(string name, byte[] word)
     {
@@ -116,6 +138,14 @@ internal static class CodePageGuess
         string western = Encoding.GetEncoding(1252).GetString(all);
         string central = Encoding.GetEncoding(1250).GetString(all);
         string turkish = Encoding.GetEncoding(1254).GetString(all);
-        return [.. all.Select(each => western[each] == central[each] && western[each] == turkish[each] && !char.IsControl(western[each]) && (each >= 0xC0 || !char.IsLetter(western[each])))];
+        return
+        [
+            .. all.Select(each =>
+                western[each] == central[each]
+                && western[each] == turkish[each]
+                && !char.IsControl(western[each])
+                && (each >= 0xC0 || !char.IsLetter(western[each]))
+            ),
+        ];
     }
 }

@@ -44,7 +44,6 @@ internal static class FileTypeSniffer
         ([0xD0, 0xCF, 0x11, 0xE0, 0xA1, 0xB1, 0x1A, 0xE1], $"a document of an older Excel or Word; {Sheet}"),
         ([0, 1, 0, 0, .. "Standard "u8], "a database of Microsoft Access; export its tables as CSV, and import those"),
         ([.. "PGDMP"u8], "a dump of PostgreSQL in its own format; export the tables as CSV, and import those"),
-
         // https://sqlite.org/fileformat2.html#walformat, #the_rollback_journal and https://sqlite.org/walformat.html
         ([0x37, 0x7F, 0x06, 0x82], Beside("WAL", "-wal")),
         ([0x37, 0x7F, 0x06, 0x83], Beside("WAL", "-wal")),
@@ -78,7 +77,7 @@ internal static class FileTypeSniffer
         }
 
         return head.Length > TarMarkAt && head[TarMarkAt..].StartsWith("ustar"u8) && head[..TarMarkAt].Contains((byte)0)
-            ? $"a tar archive; {Unpack}"
+                ? $"a tar archive; {Unpack}"
             : IsNoText(head)
                 ? "neither a database of SQLite nor a text. An encrypted database looks like this, too: save it "
                     + "without its password, and load that"

@@ -14,7 +14,8 @@ public sealed record TextEncoding(Encoding Encoding, string Name)
     private const int BlockBytes = 1 << 18;
 
     /// <summary>Gets UTF-8, the default unless another encoding is specified or detected.</summary>
-    public static TextEncoding Utf8 { get; } = new(new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true), "UTF-8");
+    public static TextEncoding Utf8 { get; } =
+        new(new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true), "UTF-8");
 
     /// <summary>Returns the encoding with the given name.</summary>
     /// <param name="name">An encoding name, such as <c>windows-1252</c>.</param>
@@ -27,7 +28,10 @@ public sealed record TextEncoding(Encoding Encoding, string Name)
         }
         catch (ArgumentException unknown)
         {
-            throw new FormatException($"there is no encoding '{name}'; some that there are: utf-8, utf-16, windows-1252, windows-1250, windows-1251, shift_jis, gb18030", unknown);
+            throw new FormatException(
+                $"there is no encoding '{name}'; some that there are: utf-8, utf-16, windows-1252, windows-1250, windows-1251, shift_jis, gb18030",
+                unknown
+            );
         }
     }
 
@@ -151,7 +155,10 @@ public sealed record TextEncoding(Encoding Encoding, string Name)
             byte each = block[^back];
             if (each >= 0xC0)
             {
-                int length = each >= 0xF0 ? 4 : each >= 0xE0 ? 3 : 2;
+                int length =
+                    each >= 0xF0 ? 4
+                    : each >= 0xE0 ? 3
+                    : 2;
                 return length > back ? block.Length - back : block.Length;
             }
         }

@@ -75,20 +75,22 @@ internal sealed class UnpackedFile : PlainStream
         base.Dispose(disposing);
     }
 
-    private static InvalidDataException Corrupt(InvalidDataException? why = null) => new(
-        "the file is compressed with gzip, and is cut off or damaged, or was put together from several files; copy it "
-        + "again, or unpack it with gunzip first",
-        why);
+    private static InvalidDataException Corrupt(InvalidDataException? why = null) =>
+        new(
+            "the file is compressed with gzip, and is cut off or damaged, or was put together from several files; copy it "
+                + "again, or unpack it with gunzip first",
+            why
+        );
 
     private int Counted(int count, int wanted)
     {
         _read += count;
         return _read > _bytesMax
-            ? throw new InvalidDataException(
-                $"the file is compressed with gzip, and comes to more than {_bytesMax} bytes; if that is right, unpack "
-                + "it with gunzip first")
-            : count == 0 && wanted > 0 && _packed.Last != (uint)_read
-                ? throw Corrupt()
+                ? throw new InvalidDataException(
+                    $"the file is compressed with gzip, and comes to more than {_bytesMax} bytes; if that is right, unpack "
+                        + "it with gunzip first"
+                )
+            : count == 0 && wanted > 0 && _packed.Last != (uint)_read ? throw Corrupt()
             : count;
     }
 
@@ -104,7 +106,9 @@ internal sealed class UnpackedFile : PlainStream
         public override int Read(Span<byte> buffer) => Note(buffer[..file.Read(buffer)]);
 
         public override async ValueTask<int> ReadAsync(
-            Memory<byte> buffer, CancellationToken cancellationToken = default)
+            Memory<byte> buffer,
+            CancellationToken cancellationToken = default
+        )
         {
             int count = await file.ReadAsync(buffer, cancellationToken);
             return Note(buffer.Span[..count]);

@@ -19,8 +19,10 @@ internal static partial class ConflictTable
             return rows["table"].Value;
         }
 
-        return Call().Match(message) is { Success: true, Groups: var call }
-            && int.Parse(call["number"].Value, CultureInfo.InvariantCulture) is var number && number <= calls.Count
+        return
+            Call().Match(message) is { Success: true, Groups: var call }
+            && int.Parse(call["number"].Value, CultureInfo.InvariantCulture) is var number
+            && number <= calls.Count
             && Named().Match(calls[number - 1]) is { Success: true, Groups: var named }
             ? named["table"].Value
             : Unknown;
@@ -35,6 +37,7 @@ internal static partial class ConflictTable
     [GeneratedRegex(
         """\b(FROM|INTO|UPDATE)\s+(OR\s+\w+\s+)?(main\s*\.\s*)?["`\[]?(?<table>\w+)""",
         RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
-        1000)]
+        1000
+    )]
     private static partial Regex Named();
 }

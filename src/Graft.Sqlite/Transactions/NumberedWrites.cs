@@ -28,7 +28,10 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     internal async ValueTask<T> SendAsync<T>(
-        Func<WriteOptions, ValueTask<T>> write, TimeSpan timeout, CancellationToken cancellation)
+        Func<WriteOptions, ValueTask<T>> write,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         TimeSpan whole = timeout > TimeSpan.Zero ? timeout : DefaultTimeout;
         long began = time.GetTimestamp();
@@ -65,9 +68,10 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
                 numbered = await NumberAsync(left, cancellation);
                 continue;
             }
-            catch (RejectedException passing) when (
-                passing.Reason is RejectReason.Superseded or RejectReason.NotLeader
-                || (unknown is not null && WriteAttempt.IsPassing(passing.Reason)))
+            catch (RejectedException passing)
+                when (passing.Reason is RejectReason.Superseded or RejectReason.NotLeader
+                    || (unknown is not null && WriteAttempt.IsPassing(passing.Reason))
+                )
             {
                 // A transient rejection, such as a leader change. It says nothing about the previous attempt.
                 last = passing;

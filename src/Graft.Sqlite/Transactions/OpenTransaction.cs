@@ -10,7 +10,11 @@ namespace Graft.Sqlite;
 /// <param name="time">The clock.</param>
 #pragma warning disable CA1001 // The wait handle of _turn is never used, so it needs no disposal.
 internal sealed class OpenTransaction(
-    TransactionManager desk, ulong id, SqlTransactionOptions options, TimeProvider time)
+    TransactionManager desk,
+    ulong id,
+    SqlTransactionOptions options,
+    TimeProvider time
+)
 #pragma warning restore CA1001
 {
     // Longer SQL texts contain inline values, and are not kept for conflict reports.
@@ -32,10 +36,12 @@ internal sealed class OpenTransaction(
 
     /// <summary>Creates the error for a transaction whose fork is lost, so that it must be retried.</summary>
     /// <param name="detail">Additional information for the message.</param>
-    internal static SqlFailure Gone(string detail = "") => new(
-        SqlFailure.OfRequest,
-        ResultCode.BusySnapshot,
-        $"the copy of the database on which the transaction ran is gone{detail}; run it again");
+    internal static SqlFailure Gone(string detail = "") =>
+        new(
+            SqlFailure.OfRequest,
+            ResultCode.BusySnapshot,
+            $"the copy of the database on which the transaction ran is gone{detail}; run it again"
+        );
 
     internal ulong Id { get; } = id;
 
@@ -64,9 +70,8 @@ internal sealed class OpenTransaction(
     internal TimeSpan Age => time.GetElapsedTime(_began);
 
     /// <summary>The time since its last use; zero while it is in use.</summary>
-    internal TimeSpan IdleFor => Volatile.Read(ref _users) > 0
-        ? TimeSpan.Zero
-        : time.GetElapsedTime(Volatile.Read(ref _lastUsed));
+    internal TimeSpan IdleFor =>
+        Volatile.Read(ref _users) > 0 ? TimeSpan.Zero : time.GetElapsedTime(Volatile.Read(ref _lastUsed));
 
     /// <summary>Whether its fork is lost.</summary>
     internal bool IsLost => Volatile.Read(ref _forked) is { IsLost: true };
@@ -76,14 +81,17 @@ internal sealed class OpenTransaction(
     {
         get
         {
-            TimeSpan life = Options.LifeMax < SqlTransactionOptions.LifeCeiling
-                ? Options.LifeMax
-                : SqlTransactionOptions.LifeCeiling;
+            TimeSpan life =
+                Options.LifeMax < SqlTransactionOptions.LifeCeiling
+                    ? Options.LifeMax
+                    : SqlTransactionOptions.LifeCeiling;
             return Age >= life
                     ? string.Create(CultureInfo.InvariantCulture, $"it was open for {life.TotalSeconds:0.#} s")
                 : IdleFor >= Options.IdleMax
                     ? string.Create(
-                        CultureInfo.InvariantCulture, $"nothing came for {Options.IdleMax.TotalSeconds:0.#} s")
+                        CultureInfo.InvariantCulture,
+                        $"nothing came for {Options.IdleMax.TotalSeconds:0.#} s"
+                    )
                 : null;
         }
     }
@@ -140,11 +148,17 @@ internal sealed class OpenTransaction(
     /// <returns>The encoded result. If it rejects the whole call, the transaction is aborted.</returns>
     /// <exception cref="TransactionRefusedException">The transaction has ended.</exception>
     internal ValueTask<ReadOnlyMemory<byte>> CallAsync(
-        SqlRequest request, int answerBytesMax, CancellationToken cancellation) =>
-        CallAsync(request, Math.Min(answerBytesMax, SqlQuery.AnswerBytesCeiling), null, cancellation);
+        SqlRequest request,
+        int answerBytesMax,
+        CancellationToken cancellation
+    ) => CallAsync(request, Math.Min(answerBytesMax, SqlQuery.AnswerBytesCeiling), null, cancellation);
 
     private async ValueTask<ReadOnlyMemory<byte>> CallAsync(
-        SqlRequest request, int answerBytesMax, ResultChunks? pieces, CancellationToken cancellation)
+        SqlRequest request,
+        int answerBytesMax,
+        ResultChunks? pieces,
+        CancellationToken cancellation
+    )
     {
         byte[] call = SqlCommandCodec.EncodeCall(request with { AnswerBytesMax = answerBytesMax });
         return await SerializeAsync(
@@ -156,7 +170,8 @@ internal sealed class OpenTransaction(
                     var changed = new SqlFailure(
                         SqlFailure.OfRequest,
                         ResultCode.BusySnapshot,
-                        $"the permissions of {Options.User} have changed; run the transaction again");
+                        $"the permissions of {Options.User} have changed; run the transaction again"
+                    );
                     await CloseAsync(changed);
                     throw TransactionRefusedException.Of(changed);
                 }
@@ -165,16 +180,22 @@ internal sealed class OpenTransaction(
                 ReadOnlyMemory<byte> answer = default;
                 await desk.Workers.RunAsync(
                     () => answer = forked.Run().Call(call, pieces),
-                    pieces is null ? TryHere(forked, run => run.TryCallShallow(call, out answer)) : null);
+                    pieces is null ? TryHere(forked, run => run.TryCallShallow(call, out answer)) : null
+                );
                 if (!forked.IsActive)
                 {
                     await CloseAsync(SqlAnswerCodec.Decode(answer).FirstFailure ?? TransactionRefusedException.Ended);
                     return answer;
                 }
 
-                SqlFailure? why = Options.IsReadOnly && forked.HasWritten
-                    ? new SqlFailure(SqlFailure.OfRequest, ResultCode.ReadOnly, "attempt to write a readonly database")
-                    : desk.WhyNotKeep(forked.Run().CommandBytes, ref _bytes, Options.Asker);
+                SqlFailure? why =
+                    Options.IsReadOnly && forked.HasWritten
+                        ? new SqlFailure(
+                            SqlFailure.OfRequest,
+                            ResultCode.ReadOnly,
+                            "attempt to write a readonly database"
+                        )
+                        : desk.WhyNotKeep(forked.Run().CommandBytes, ref _bytes, Options.Asker);
                 if (why is null)
                 {
                     HasOnlyRead = !forked.HasWritten;
@@ -184,7 +205,8 @@ internal sealed class OpenTransaction(
                 await CloseAsync(why);
                 throw TransactionRefusedException.Of(why);
             },
-            cancellation);
+            cancellation
+        );
     }
 
     /// <summary>Creates the commit command and closes the transaction.</summary>
@@ -192,37 +214,41 @@ internal sealed class OpenTransaction(
     /// <exception cref="TransactionRefusedException">
     /// The transaction cannot be committed. <see cref="IsOpen"/> shows whether it is still open.
     /// </exception>
-    internal ValueTask<byte[]?> PrepareAsync(CancellationToken cancellation) => SerializeAsync(
-        async forked =>
-        {
-            byte[]? command = null;
-            SqlFailure? why = null;
-            if (forked.HasWritten)
+    internal ValueTask<byte[]?> PrepareAsync(CancellationToken cancellation) =>
+        SerializeAsync(
+            async forked =>
             {
-                await desk.Workers.RunAsync(
-                    () => Prepare(forked.Run()), TryHere(forked, run => run.EndsShallow && Prepare(run)));
-            }
-
-            if (why is null || !forked.IsActive)
-            {
-                await CloseAsync(why ?? TransactionRefusedException.Ended, keepsIds: command is not null);
-            }
-
-            return why is null ? command : throw TransactionRefusedException.Of(why);
-
-            bool Prepare(TransactionRun run)
-            {
-                why = run.WhyNotCommit();
-                if (why is null)
+                byte[]? command = null;
+                SqlFailure? why = null;
+                if (forked.HasWritten)
                 {
-                    command = run.Command();
-                    forked.RollBack();
+                    await desk.Workers.RunAsync(
+                        () => Prepare(forked.Run()),
+                        TryHere(forked, run => run.EndsShallow && Prepare(run))
+                    );
                 }
 
-                return true;
-            }
-        },
-        cancellation);
+                if (why is null || !forked.IsActive)
+                {
+                    await CloseAsync(why ?? TransactionRefusedException.Ended, keepsIds: command is not null);
+                }
+
+                return why is null ? command : throw TransactionRefusedException.Of(why);
+
+                bool Prepare(TransactionRun run)
+                {
+                    why = run.WhyNotCommit();
+                    if (why is null)
+                    {
+                        command = run.Command();
+                        forked.RollBack();
+                    }
+
+                    return true;
+                }
+            },
+            cancellation
+        );
 
     /// <summary>Rolls back the transaction if it is open.</summary>
     /// <param name="why">The error that later calls receive; null if the user requested the rollback.</param>

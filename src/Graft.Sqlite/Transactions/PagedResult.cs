@@ -48,8 +48,11 @@ internal sealed class PagedResult(StreamingResult answer, QueryPrincipal asker, 
                 _part = TakeAsync();
             }
 
-            return number == _number ? _part! : throw new SqlFormatException(
-                $"Expected a question for part {_number} or the next one of an answer, found {number}.");
+            return number == _number
+                ? _part!
+                : throw new SqlFormatException(
+                    $"Expected a question for part {_number} or the next one of an answer, found {number}."
+                );
         }
     }
 

@@ -42,7 +42,8 @@ internal sealed class PagedResults(Func<ulong> draw, TimeProvider time)
                     SqlFailure.OfRequest,
                     ResultCode.Busy,
                     $"{_kept.Count} long answers wait on this node to be taken, and {KeptMax} may. One user at one "
-                        + "address may have half of them");
+                        + "address may have half of them"
+                );
         }
     }
 
@@ -54,7 +55,11 @@ internal sealed class PagedResults(Func<ulong> draw, TimeProvider time)
     /// <exception cref="QueryFailedException">The database could not be read.</exception>
     /// <exception cref="OperationCanceledException">The query was canceled.</exception>
     internal async ValueTask<ReadOnlyMemory<byte>> BeginAsync(
-        StreamingResult running, QueryPrincipal asker, string? user, CancellationToken cancellation = default)
+        StreamingResult running,
+        QueryPrincipal asker,
+        string? user,
+        CancellationToken cancellation = default
+    )
     {
         var answer = new PagedResult(running, asker, user);
         bool isKept = false;
@@ -131,7 +136,9 @@ internal sealed class PagedResults(Func<ulong> draw, TimeProvider time)
             if (!_isOver)
             {
                 _kept.Add(
-                    id, (answer, time.CreateTimer(_ => OnIdleTimer(id), null, IdleMax, Timeout.InfiniteTimeSpan)));
+                    id,
+                    (answer, time.CreateTimer(_ => OnIdleTimer(id), null, IdleMax, Timeout.InfiniteTimeSpan))
+                );
             }
 
             return !_isOver;

@@ -43,17 +43,26 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
     /// <exception cref="ReadFailedException">The transaction or result is on another node.</exception>
     /// <exception cref="OperationCanceledException">The call was canceled.</exception>
     internal async ValueTask<ReadOnlyMemory<byte>> HandleAsync(
-        ReadOnlyMemory<byte> query, QueryPrincipal asker, string? user, CancellationToken cancellation)
+        ReadOnlyMemory<byte> query,
+        QueryPrincipal asker,
+        string? user,
+        CancellationToken cancellation
+    )
     {
         var call = RemoteCall.Read(query);
         if (call.Kind == RemoteCallKind.Begin)
         {
             SqlTransactionOptions options = call.ReadOptions(out ReadOnlyMemory<byte> first);
             return await BeginAsync(
-                options with { User = user, Asker = (asker.User, asker.Place) },
+                options with
+                {
+                    User = user,
+                    Asker = (asker.User, asker.Place),
+                },
                 first.IsEmpty ? null : StatementsOf(first),
                 asker,
-                cancellation);
+                cancellation
+            );
         }
 
         if (call.Kind == RemoteCallKind.Read)
@@ -68,7 +77,9 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
                 ? "The answer is on"
                 : "The transaction is open on";
             throw new ReadFailedException(
-                RejectReason.NotLeader, $"{what} {new NodeId(call.Node)}, and this is {Self}.");
+                RejectReason.NotLeader,
+                $"{what} {new NodeId(call.Node)}, and this is {Self}."
+            );
         }
 
         if (call.Kind == RemoteCallKind.GoOn)
@@ -99,25 +110,34 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
         }
     }
 
-    private static byte[] Gone => RemoteCall.EncodeRefusal(
-        new SqlFailure(
-            SqlFailure.OfRequest,
-            ResultCode.BusySnapshot,
-            "the transaction isn't open any more: it was rolled back, or its node was started anew; run it again"),
-        isOpen: false);
+    private static byte[] Gone =>
+        RemoteCall.EncodeRefusal(
+            new SqlFailure(
+                SqlFailure.OfRequest,
+                ResultCode.BusySnapshot,
+                "the transaction isn't open any more: it was rolled back, or its node was started anew; run it again"
+            ),
+            isOpen: false
+        );
 
-    private static byte[] Forgotten => RemoteCall.EncodeRefusal(
-        new SqlFailure(
-            SqlFailure.OfRequest,
-            ResultCode.Busy,
-            $"nobody has asked for it for {PagedResults.IdleMax.TotalSeconds} s, or the node was started anew"),
-        isOpen: true);
+    private static byte[] Forgotten =>
+        RemoteCall.EncodeRefusal(
+            new SqlFailure(
+                SqlFailure.OfRequest,
+                ResultCode.Busy,
+                $"nobody has asked for it for {PagedResults.IdleMax.TotalSeconds} s, or the node was started anew"
+            ),
+            isOpen: true
+        );
 
     private static SqlRequest StatementsOf(ReadOnlyMemory<byte> command) =>
         SqlCommandCodec.Decode(command) ?? throw new SqlFormatException("Expected statements for a transaction.");
 
     private async ValueTask<ReadOnlyMemory<byte>> ReadAsync(
-        ReaderQuery query, string? user, CancellationToken cancellation)
+        ReaderQuery query,
+        string? user,
+        CancellationToken cancellation
+    )
     {
         if (user is not null && query.User is not null)
         {
@@ -126,28 +146,40 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
 
         return answers.WhyNot(query.Asker) is { } full
             ? RemoteCall.EncodeRefusal(full, isOpen: true)
-            : RemoteCall.EncodeAnswer((await answers.BeginAsync(
-                queries.Begin(query with { User = user ?? query.User }, CancellationToken.None),
-                query.Asker,
-                user,
-                cancellation)).Span);
+            : RemoteCall.EncodeAnswer(
+                (
+                    await answers.BeginAsync(
+                        queries.Begin(query with { User = user ?? query.User }, CancellationToken.None),
+                        query.Asker,
+                        user,
+                        cancellation
+                    )
+                ).Span
+            );
     }
 
     private async Task<ReadOnlyMemory<byte>> RunAsync(
-        OpenTransaction transaction, RemoteCall call, QueryPrincipal asker)
+        OpenTransaction transaction,
+        RemoteCall call,
+        QueryPrincipal asker
+    )
     {
         switch (call.Kind)
         {
             case RemoteCallKind.Execute:
                 ReadOnlyMemory<byte> answer = await transaction.CallAsync(
-                    StatementsOf(call.Body), AnswerBytesMax, CancellationToken.None);
+                    StatementsOf(call.Body),
+                    AnswerBytesMax,
+                    CancellationToken.None
+                );
                 return RemoteCall.EncodeAnswer(answer.Span, transaction.HasOnlyRead);
             case RemoteCallKind.Stream:
                 return answers.WhyNot(asker) is { } full
                     ? RemoteCall.EncodeRefusal(full, isOpen: true)
                     : RemoteCall.EncodeAnswer(
                         (await StreamAsync(transaction, StatementsOf(call.Body), asker)).Span,
-                        transaction.HasOnlyRead);
+                        transaction.HasOnlyRead
+                    );
             case RemoteCallKind.Prepare:
                 return RemoteCall.EncodeAnswer(await transaction.PrepareAsync(CancellationToken.None) ?? []);
             default:
@@ -159,11 +191,22 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
     }
 
     private async ValueTask<ReadOnlyMemory<byte>> StreamAsync(
-        OpenTransaction transaction, SqlRequest request, QueryPrincipal asker) => await answers.BeginAsync(
-            await transaction.StreamAsync(request, CancellationToken.None), asker, transaction.Options.User);
+        OpenTransaction transaction,
+        SqlRequest request,
+        QueryPrincipal asker
+    ) =>
+        await answers.BeginAsync(
+            await transaction.StreamAsync(request, CancellationToken.None),
+            asker,
+            transaction.Options.User
+        );
 
     private async ValueTask<ReadOnlyMemory<byte>> BeginAsync(
-        SqlTransactionOptions options, SqlRequest? first, QueryPrincipal asker, CancellationToken cancellation)
+        SqlTransactionOptions options,
+        SqlRequest? first,
+        QueryPrincipal asker,
+        CancellationToken cancellation
+    )
     {
         if (first is not null && answers.WhyNot(asker) is { } full)
         {
@@ -202,7 +245,9 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
         catch (RejectedException many)
         {
             return RemoteCall.EncodeRefusal(
-                new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, many.Message), isOpen: false);
+                new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, many.Message),
+                isOpen: false
+            );
         }
     }
 }

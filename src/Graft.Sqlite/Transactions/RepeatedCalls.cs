@@ -32,7 +32,8 @@ internal sealed class RepeatedCalls
             return number == _number && _answer is { } answer
                 ? answer
                 : throw new TransactionConflictException(
-                    "the answer to a statement was lost; run the transaction again");
+                    "the answer to a statement was lost; run the transaction again"
+                );
         }
     }
 

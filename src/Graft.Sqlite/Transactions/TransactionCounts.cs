@@ -15,4 +15,5 @@ public sealed record TransactionCounts(
     long Committed,
     long Conflicts,
     long Expired,
-    IReadOnlyDictionary<string, long> ConflictsByTable);
+    IReadOnlyDictionary<string, long> ConflictsByTable
+);

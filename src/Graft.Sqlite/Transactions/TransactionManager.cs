@@ -19,8 +19,8 @@ internal sealed class TransactionManager(
     AccountStore accounts,
     Func<ScratchBytes?> newScratch,
     TimeProvider time,
-    bool inline)
-    : IAsyncDisposable
+    bool inline
+) : IAsyncDisposable
 {
     /// <summary>The maximum number of open transactions.</summary>
     internal const int OpenMax = 500;
@@ -80,7 +80,8 @@ internal sealed class TransactionManager(
                 _committed,
                 _conflicts.Values.Sum(),
                 _expired,
-                new Dictionary<string, long>(_conflicts, StringComparer.Ordinal));
+                new Dictionary<string, long>(_conflicts, StringComparer.Ordinal)
+            );
         }
     }
 
@@ -130,8 +131,10 @@ internal sealed class TransactionManager(
     /// <summary>Whether the transaction's account has the same permissions as when the transaction began.</summary>
     internal bool HasSameRights(OpenTransaction transaction) =>
         AccountOf(transaction.Options) is var account
-        && (ReferenceEquals(account, transaction.Account)
-            || account?.Rights.ToString() == transaction.Account?.Rights.ToString());
+        && (
+            ReferenceEquals(account, transaction.Account)
+            || account?.Rights.ToString() == transaction.Account?.Rights.ToString()
+        );
 
     /// <summary>Reserves memory for a transaction's recorded calls.</summary>
     /// <param name="bytes">Their total size so far.</param>
@@ -146,7 +149,8 @@ internal sealed class TransactionManager(
                 ? new SqlFailure(
                     SqlFailure.OfRequest,
                     ResultCode.TooBig,
-                    "the transaction is longer than a request may be; commit more often")
+                    "the transaction is longer than a request may be; commit more often"
+                )
             : full is not null ? new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, full)
             : null;
     }
@@ -259,13 +263,16 @@ internal sealed class TransactionManager(
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_ended.IsCancellationRequested, this);
-            if (_open.Count >= OpenMax
-                || (options.Asker is { } asker && _open.Values.Count(one => one.Options.Asker == asker) >= OpenMax / 2))
+            if (
+                _open.Count >= OpenMax
+                || (options.Asker is { } asker && _open.Values.Count(one => one.Options.Asker == asker) >= OpenMax / 2)
+            )
             {
                 throw new OverloadedException(
                     $"{_open.Count} transactions are open on this node, and {OpenMax} may be. One user at one address "
                         + $"may have half of them",
-                    SweepPause);
+                    SweepPause
+                );
             }
 
             var transaction = new OpenTransaction(this, NextRandom(), options, time);
@@ -295,11 +302,14 @@ internal sealed class TransactionManager(
         OpenDatabase open = database();
         if (!open.Session.Rules.TakesTransactions)
         {
-            throw new TransactionRefusedException(new SqlFailure(
-                SqlFailure.OfRequest,
-                ResultCode.Error,
-                "transactions can stay open once all nodes run a release that has them; until then, send all "
-                    + "statements of one together"));
+            throw new TransactionRefusedException(
+                new SqlFailure(
+                    SqlFailure.OfRequest,
+                    ResultCode.Error,
+                    "transactions can stay open once all nodes run a release that has them; until then, send all "
+                        + "statements of one together"
+                )
+            );
         }
 
         SqliteConnection connection = open.Session.Connection;
@@ -317,7 +327,9 @@ internal sealed class TransactionManager(
         // This node's clock may lag the log's, so use the later of the two. But if the clock was set since, the log's
         // time may have been ahead.
         DateTimeOffset now = time.GetUtcNow();
-        bool wasSet = open.Session.Rules.FollowsClock && _clockOffset is { } distance
+        bool wasSet =
+            open.Session.Rules.FollowsClock
+            && _clockOffset is { } distance
             && (MeasureClockOffset() - distance).Duration() > ClockSetMin;
         now = now > open.Batch.LastTime || wasSet ? now : open.Batch.LastTime;
         ulong seed = NextRandom();
@@ -362,8 +374,11 @@ internal sealed class TransactionManager(
                 int spare = _idle.Count - IdleMax;
                 idle =
                 [
-                    .. _idle.Where((forked, at) => forked.IsLost
-                        || time.GetElapsedTime(forked.IdleSince) >= (at < spare ? SweepPause : IdleLifetime)),
+                    .. _idle.Where(
+                        (forked, at) =>
+                            forked.IsLost
+                            || time.GetElapsedTime(forked.IdleSince) >= (at < spare ? SweepPause : IdleLifetime)
+                    ),
                 ];
                 _idle.RemoveAll(idle.Contains);
                 isOver = open.Length == 0 && _idle.Count == 0;
@@ -401,7 +416,8 @@ internal sealed class TransactionManager(
             _expired += transaction.IsOpen ? 1 : 0;
             End(
                 transaction,
-                new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, $"the transaction was rolled back: {why}"));
+                new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, $"the transaction was rolled back: {why}")
+            );
         }
     }
 

@@ -42,9 +42,11 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
 
         try
         {
-            await (tryHere is null
-                ? chosen.Worker.RunAsync(Work)
-                : chosen.Worker.RunAsync(() => WithinShare(tryHere), Work));
+            await (
+                tryHere is null
+                    ? chosen.Worker.RunAsync(Work)
+                    : chosen.Worker.RunAsync(() => WithinShare(tryHere), Work)
+            );
         }
         finally
         {
@@ -54,11 +56,12 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
             }
         }
 
-        void Work() => WithinShare(() =>
-        {
-            work();
-            return true;
-        });
+        void Work() =>
+            WithinShare(() =>
+            {
+                work();
+                return true;
+            });
     }
 
     private bool WithinShare(Func<bool> work)

@@ -53,7 +53,13 @@ internal sealed class ClusterEngineConfig(Engines engines)
     internal static void Write(SqliteConnection connection, Fingerprint fingerprint)
     {
         using SqliteStatement write = connection.Prepare("UPDATE _graft_setting SET value=?2 WHERE name=?1");
-        foreach ((string name, string value) in new[] { (FingerprintSetting, fingerprint.Value), (DescriptionSetting, fingerprint.Description) })
+        foreach (
+            (string name, string value) in new[]
+            {
+                (FingerprintSetting, fingerprint.Value),
+                (DescriptionSetting, fingerprint.Description),
+            }
+        )
         {
             write.BindText(1, Encoding.UTF8.GetBytes(name));
             write.BindText(2, Encoding.UTF8.GetBytes(value));
@@ -66,9 +72,16 @@ internal sealed class ClusterEngineConfig(Engines engines)
     /// <summary>Loads the agreed engine and the offers from an opened state.</summary>
     internal void Read(SqliteConnection connection)
     {
-        _inForce = Setting(connection, FingerprintSetting) is { } value ? new Fingerprint(value, Setting(connection, DescriptionSetting) ?? value) : null;
+        _inForce = Setting(connection, FingerprintSetting) is { } value
+            ? new Fingerprint(value, Setting(connection, DescriptionSetting) ?? value)
+            : null;
         var offers = new Dictionary<string, Fingerprint>(StringComparer.Ordinal);
-        foreach (string offer in TableShape.Column(connection, $"SELECT substr(name, {OfferPrefix.Length + 1}) || ' ' || value FROM _graft_setting WHERE name LIKE '{OfferPrefix}%'"))
+        foreach (
+            string offer in TableShape.Column(
+                connection,
+                $"SELECT substr(name, {OfferPrefix.Length + 1}) || ' ' || value FROM _graft_setting WHERE name LIKE '{OfferPrefix}%'"
+            )
+        )
         {
             string[] parts = offer.Split(' ', 3);
             offers[parts[0]] = new Fingerprint(parts[1], parts[2]);
@@ -134,8 +147,13 @@ internal sealed class ClusterEngineConfig(Engines engines)
     /// Returns the agreed engine if it uses this node's current library with different rules or settings; otherwise
     /// null. Such an engine takes over the file in place.
     /// </summary>
-    internal Engine? OtherSettings() => _inForce is { } agreed && agreed.Value != Current.Fingerprint.Value && Engines.Find(agreed.Value) is { } engine
-        && engine.Library == Current.Library ? engine : null;
+    internal Engine? OtherSettings() =>
+        _inForce is { } agreed
+        && agreed.Value != Current.Fingerprint.Value
+        && Engines.Find(agreed.Value) is { } engine
+        && engine.Library == Current.Library
+            ? engine
+            : null;
 
     /// <summary>
     /// Returns the reason an engine change is rejected; null if it is accepted. The result is the same on every node.
@@ -144,14 +162,16 @@ internal sealed class ClusterEngineConfig(Engines engines)
     /// <param name="next">The new fingerprint.</param>
     internal string? WhyNot(string inForce, Fingerprint next) =>
         _inForce?.Value != inForce ? $"the cluster has agreed on {_inForce?.Description} by now; look again"
-        : !_offers.Values.Any(offered => offered.Value == next.Value) ? $"no node was started with {next.Description}, and each would have to be"
+        : !_offers.Values.Any(offered => offered.Value == next.Value)
+            ? $"no node was started with {next.Description}, and each would have to be"
         : null;
 
     /// <summary>Returns the engine that takes over.</summary>
     /// <exception cref="SqliteLibraryException">
     /// This node does not have it, and applies nothing until it is restarted with it.
     /// </exception>
-    internal Engine Successor(Fingerprint fingerprint) => Engines.Find(fingerprint.Value) ?? throw Missing(fingerprint, "From here on the cluster computes with");
+    internal Engine Successor(Fingerprint fingerprint) =>
+        Engines.Find(fingerprint.Value) ?? throw Missing(fingerprint, "From here on the cluster computes with");
 
     /// <summary>Records why an engine change was rejected.</summary>
     internal void RecordRefusal(string why) => _refusal = why;
@@ -192,7 +212,9 @@ internal sealed class ClusterEngineConfig(Engines engines)
             return SqlCommandCodec.EncodeOffer(self, own);
         }
 
-        return IsOwnInForce || !isProposer || Awaited(members).Any() ? null : SqlCommandCodec.EncodeRenewal(agreed.Value, own);
+        return IsOwnInForce || !isProposer || Awaited(members).Any()
+            ? null
+            : SqlCommandCodec.EncodeRenewal(agreed.Value, own);
     }
 
     /// <summary>
@@ -201,8 +223,12 @@ internal sealed class ClusterEngineConfig(Engines engines)
     internal IEnumerable<NodeId> Awaited(Membership members)
     {
         Dictionary<string, Fingerprint> offers = _offers;
-        return members.Members.ToArray()
-            .Where(member => !member.IsWitness && offers.GetValueOrDefault(member.Id.ToString())?.Value != Engines.Own.Fingerprint.Value)
+        return members
+            .Members.ToArray()
+            .Where(member =>
+                !member.IsWitness
+                && offers.GetValueOrDefault(member.Id.ToString())?.Value != Engines.Own.Fingerprint.Value
+            )
             .Select(static member => member.Id);
     }
 
@@ -214,16 +240,19 @@ internal sealed class ClusterEngineConfig(Engines engines)
         }
     }
 
-    private static string? Setting(SqliteConnection connection, string name) => connection.Scalar($"SELECT value FROM _graft_setting WHERE name='{name}'");
+    private static string? Setting(SqliteConnection connection, string name) =>
+        connection.Scalar($"SELECT value FROM _graft_setting WHERE name='{name}'");
 
     private SqliteLibraryException Missing(Fingerprint needed, string who)
     {
         int rules = SqlRules.NumberIn(needed.Description);
-        return new SqliteLibraryException(rules > SqlRules.Newest.Number
-            ? $"{who} {needed.Description}. It takes {SqlRules.Label(rules)}, and this program has them up to {SqlRules.Newest.Number}, so the node applies nothing."
-            + " Update this node to the release that the others run, and start it again; it goes on where it is."
-            : $"{who} {needed.Description}. This node has {Engines.Own.Fingerprint.Description}, which may come to other rows from the same statements, and no copy of the other, so it applies nothing."
-            + " Start it with the release, library and settings that the others have; it goes on where it is. If they have what it has, they changed while it lacked the one before:"
-            + " it needs their data then, so take it out, empty its directory, and start it as a new member.");
+        return new SqliteLibraryException(
+            rules > SqlRules.Newest.Number
+                ? $"{who} {needed.Description}. It takes {SqlRules.Label(rules)}, and this program has them up to {SqlRules.Newest.Number}, so the node applies nothing."
+                    + " Update this node to the release that the others run, and start it again; it goes on where it is."
+                : $"{who} {needed.Description}. This node has {Engines.Own.Fingerprint.Description}, which may come to other rows from the same statements, and no copy of the other, so it applies nothing."
+                    + " Start it with the release, library and settings that the others have; it goes on where it is. If they have what it has, they changed while it lacked the one before:"
+                    + " it needs their data then, so take it out, empty its directory, and start it as a new member."
+        );
     }
 }

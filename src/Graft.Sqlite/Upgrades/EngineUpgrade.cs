@@ -7,7 +7,12 @@ namespace Graft.Sqlite;
 /// <param name="current">The current engine.</param>
 /// <param name="files">The directory in which the copy becomes the incoming state.</param>
 /// <param name="open">Creates a connection factory for an engine.</param>
-internal sealed class EngineUpgrade(WriterSession session, Engine current, Generations files, Func<Engine, ConnectionFactory> open)
+internal sealed class EngineUpgrade(
+    WriterSession session,
+    Engine current,
+    Generations files,
+    Func<Engine, ConnectionFactory> open
+)
 {
     /// <summary>
     /// Prepares the incoming state. No transaction may be open, because SQLite cannot copy a database in the middle of
@@ -69,8 +74,12 @@ internal sealed class EngineUpgrade(WriterSession session, Engine current, Gener
     {
         var uses = new List<string>();
         long work = 0;
-        foreach (string name in TableShape.Column(
-            copy, "SELECT name FROM sqlite_master WHERE type IN ('table', 'view') AND name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' ORDER BY type, name"))
+        foreach (
+            string name in TableShape.Column(
+                copy,
+                "SELECT name FROM sqlite_master WHERE type IN ('table', 'view') AND name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' ORDER BY type, name"
+            )
+        )
         {
             byte[] bytes = NameText.Bytes(name);
             work += session.Costs.Of(bytes).Work + session.Costs.OfTriggers(bytes).Work;
@@ -91,7 +100,10 @@ internal sealed class EngineUpgrade(WriterSession session, Engine current, Gener
     {
         if (factory.SawFailure)
         {
-            throw new SqliteException(ResultCode.InputOutput, "A call to a file has failed while the database was copied for another SQLite.");
+            throw new SqliteException(
+                ResultCode.InputOutput,
+                "A call to a file has failed while the database was copied for another SQLite."
+            );
         }
     }
 

@@ -102,7 +102,8 @@ internal sealed unsafe class DiskVfs : IVfs
 
     private static DiskVfs Of(VfsTable* table) => (DiskVfs)GCHandle.FromIntPtr(table->Data).Target!;
 
-    private static string NameOf(byte* path) => Path.GetFileName(Encoding.UTF8.GetString(MemoryMarshal.CreateReadOnlySpanFromNullTerminated(path)));
+    private static string NameOf(byte* path) =>
+        Path.GetFileName(Encoding.UTF8.GetString(MemoryMarshal.CreateReadOnlySpanFromNullTerminated(path)));
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int OpenFile(VfsTable* table, byte* path, FileHeader* file, int flags, int* flagsOut)
@@ -112,9 +113,13 @@ internal sealed unsafe class DiskVfs : IVfs
             file->Methods = null;
             DiskVfs me = Of(table);
             string name = NameOf(path);
-            DiskAccess access = me._disk.FileExists(name) ? (flags & OpenReadOnly) != 0 ? DiskAccess.Read : DiskAccess.ReadWrite
-                : (flags & OpenCreate) != 0 ? DiskAccess.Create
-                : throw new DiskException(DiskError.NotFound, "open", name, "no such file");
+            DiskAccess access = me._disk.FileExists(name)
+                ? (flags & OpenReadOnly) != 0
+                    ? DiskAccess.Read
+                    : DiskAccess.ReadWrite
+                : (flags & OpenCreate) != 0
+                    ? DiskAccess.Create
+                    : throw new DiskException(DiskError.NotFound, "open", name, "no such file");
             IDiskFile opened = me._disk.Open(name, access);
             if ((flags & DeleteOnClose) != 0)
             {
@@ -122,7 +127,10 @@ internal sealed unsafe class DiskVfs : IVfs
                 me._disk.Delete(name);
             }
 
-            var made = new DiskVfsFile(me, opened, me.Share(name)) { FlushesNames = (flags & OpenCreate) != 0 && (flags & Journals) != 0 };
+            var made = new DiskVfsFile(me, opened, me.Share(name))
+            {
+                FlushesNames = (flags & OpenCreate) != 0 && (flags & Journals) != 0,
+            };
             file->Owner = GCHandle.ToIntPtr(GCHandle.Alloc(made));
             file->Methods = DiskFileMethods.Table;
             if (flagsOut != null)

@@ -38,7 +38,8 @@ internal readonly struct ReadErrorWatch
         {
             throw new SqliteException(
                 ResultCode.InputOutputRead,
-                "disk I/O error: a read from the database file failed. Check this node's disk");
+                "disk I/O error: a read from the database file failed. Check this node's disk"
+            );
         }
     }
 }

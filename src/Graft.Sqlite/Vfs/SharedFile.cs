@@ -38,7 +38,11 @@ internal sealed unsafe class SharedFile(string name)
     {
         lock (_gate)
         {
-            FileLock highest = _locks.Where(held => held.Key != file).Select(static held => held.Value).DefaultIfEmpty().Max();
+            FileLock highest = _locks
+                .Where(held => held.Key != file)
+                .Select(static held => held.Value)
+                .DefaultIfEmpty()
+                .Max();
             FileLock mine = _locks.GetValueOrDefault(file);
             if (mine >= level)
             {
@@ -105,7 +109,11 @@ internal sealed unsafe class SharedFile(string name)
             }
 
             bool isShared = flags.HasFlag(MemoryLockFlags.Shared);
-            if (_maps.Any(held => held.Key != file && (((isShared ? 0 : held.Value.Shared) | held.Value.Exclusive) & mask) != 0))
+            if (
+                _maps.Any(held =>
+                    held.Key != file && (((isShared ? 0 : held.Value.Shared) | held.Value.Exclusive) & mask) != 0
+                )
+            )
             {
                 return false;
             }

@@ -108,8 +108,7 @@ internal sealed unsafe partial class SqliteVfs
             do
             {
                 code = Under(file)->Methods->MapShared(Under(file), page, size, extend, result);
-            }
-            while (code == ResultCode.InputOutputSharedSize && Of(file).OnDiskFull?.Invoke() == true);
+            } while (code == ResultCode.InputOutputSharedSize && Of(file).OnDiskFull?.Invoke() == true);
             return code;
         }
         catch (Exception exception)

@@ -152,7 +152,10 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     /// transactions.
     /// </summary>
     /// <returns>The SQLite result code. If it is nonzero, the state on disk is unknown.</returns>
-    internal int FlushWal() => _wal == null ? ResultCode.Ok : Checked(_wal, VfsCall.Flush, Under(_wal)->Methods->Flush(Under(_wal), FlushNormal));
+    internal int FlushWal() =>
+        _wal == null
+            ? ResultCode.Ok
+            : Checked(_wal, VfsCall.Flush, Under(_wal)->Methods->Flush(Under(_wal), FlushNormal));
 
     private static SqliteVfs Of(VfsTable* table) => (SqliteVfs)GCHandle.FromIntPtr(table->Data).Target!;
 
@@ -182,8 +185,7 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
             do
             {
                 code = me._under->Open(me._under, own == null ? name : own, Under(file), flags, flagsOut);
-            }
-            while (me.IsOutOfSpace(code, flags) && me.OnDiskFull?.Invoke() == true);
+            } while (me.IsOutOfSpace(code, flags) && me.OnDiskFull?.Invoke() == true);
             me.SawFailure |= code != ResultCode.Ok;
             if (Under(file)->Methods == null)
             {
@@ -224,7 +226,10 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     // SQLite reads URI parameters after the name's NUL until it finds an empty one, hence the extra zeros.
     private byte* TemporaryName()
     {
-        string path = Path.Combine(_directory, string.Create(CultureInfo.InvariantCulture, $"{Name}-{Interlocked.Increment(ref _temporary)}.tmp"));
+        string path = Path.Combine(
+            _directory,
+            string.Create(CultureInfo.InvariantCulture, $"{Name}-{Interlocked.Increment(ref _temporary)}.tmp")
+        );
         ReadOnlySpan<byte> bytes = SqliteLibrary.Terminated(path);
         byte* name = (byte*)NativeMemory.AllocZeroed((nuint)bytes.Length + 4);
         bytes.CopyTo(new Span<byte>(name, bytes.Length));
@@ -414,8 +419,12 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
 
             // Only queries are limited. A database that is loaded through the log may need a temporary file too, and
             // all nodes must accept it.
-            if (file->OwnName != null && offset + count > file->Taken && TemporaryBudget.Current is not null
-                && me.Temporary is { } budget)
+            if (
+                file->OwnName != null
+                && offset + count > file->Taken
+                && TemporaryBudget.Current is not null
+                && me.Temporary is { } budget
+            )
             {
                 // This is not a disk failure, so other queries continue.
                 if (!budget.TryTake(offset + count - file->Taken))
@@ -431,8 +440,9 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
             do
             {
                 code = WithFault(file, VfsCall.Write, Under(file)->Methods->Write(Under(file), bytes, count, offset));
-            }
-            while (code == ResultCode.Full && (me.Changes?.ReleaseSpace() == true || me.OnDiskFull?.Invoke() == true));
+            } while (
+                code == ResultCode.Full && (me.Changes?.ReleaseSpace() == true || me.OnDiskFull?.Invoke() == true)
+            );
             return RecordResult(file, VfsCall.Write, code);
         }
         catch (Exception exception)
@@ -468,7 +478,8 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
         }
     }
 
-    private static int Checked(FileHeader* file, VfsCall call, int code) => RecordResult(file, call, WithFault(file, call, code));
+    private static int Checked(FileHeader* file, VfsCall call, int code) =>
+        RecordResult(file, call, WithFault(file, call, code));
 
     private static int WithFault(FileHeader* file, VfsCall call, int code) =>
         code == ResultCode.Ok ? Of(file).InjectFault?.Invoke(call, file->Kind) ?? ResultCode.Ok : code;

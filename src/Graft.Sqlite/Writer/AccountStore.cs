@@ -26,12 +26,19 @@ internal sealed class AccountStore
     internal void Read(SqliteConnection connection)
     {
         AccountList list = AccountList.Empty;
-        using (SqliteStatement rows = connection.Prepare(
-            $"SELECT name, value FROM _graft_setting WHERE name='{RevisionSetting}' OR name GLOB '{Users}*' OR name GLOB '{Tokens}*'"))
+        using (
+            SqliteStatement rows = connection.Prepare(
+                $"SELECT name, value FROM _graft_setting WHERE name='{RevisionSetting}' OR name GLOB '{Users}*' OR name GLOB '{Tokens}*'"
+            )
+        )
         {
             while (rows.StepOrThrow())
             {
-                list = With(list, System.Text.Encoding.UTF8.GetString(rows.Bytes(0)), System.Text.Encoding.UTF8.GetString(rows.Bytes(1)));
+                list = With(
+                    list,
+                    System.Text.Encoding.UTF8.GetString(rows.Bytes(0)),
+                    System.Text.Encoding.UTF8.GetString(rows.Bytes(1))
+                );
             }
         }
 
@@ -71,28 +78,44 @@ internal sealed class AccountStore
             return list with { Tokens = list.Tokens.SetItem(token.Id, token) };
         }
 
-        return list with { Revision = ulong.Parse(value, System.Globalization.CultureInfo.InvariantCulture) };
+        return list with
+        {
+            Revision = ulong.Parse(value, System.Globalization.CultureInfo.InvariantCulture),
+        };
     }
 
-    private static string? Refuse(AccountList list, AccountChange change) => change switch
-    {
-        _ when change.Expected != list.Revision => "the accounts were changed by somebody else meanwhile; look at them again",
-        AccountChange.Put set when list.Accounts.Count >= EachMax && !list.Accounts.ContainsKey(set.Name) => $"there are {EachMax} accounts, as many as may be",
-        AccountChange.Remove remove when !list.Accounts.ContainsKey(remove.Name) => $"there is no user {remove.Name}",
-        AccountChange.AddToken add when !list.Accounts.ContainsKey(add.Token.User) => $"there is no user {add.Token.User}",
-        AccountChange.AddToken add when list.Tokens.ContainsKey(add.Token.Id) => $"there is a token {add.Token.Id} already",
-        AccountChange.AddToken add when add.Token.Secret is null || add.Token.Note.Length > NoteCharactersMax => $"a token has a secret, and a note of at most {NoteCharactersMax} characters",
-        AccountChange.AddToken when list.Tokens.Count >= EachMax => $"there are {EachMax} tokens, as many as may be; revoke some",
-        AccountChange.RevokeToken revoke when !list.Tokens.ContainsKey(revoke.Id) => $"there is no token {revoke.Id}",
-        _ => null,
-    };
+    private static string? Refuse(AccountList list, AccountChange change) =>
+        change switch
+        {
+            _ when change.Expected != list.Revision =>
+                "the accounts were changed by somebody else meanwhile; look at them again",
+            AccountChange.Put set when list.Accounts.Count >= EachMax && !list.Accounts.ContainsKey(set.Name) =>
+                $"there are {EachMax} accounts, as many as may be",
+            AccountChange.Remove remove when !list.Accounts.ContainsKey(remove.Name) =>
+                $"there is no user {remove.Name}",
+            AccountChange.AddToken add when !list.Accounts.ContainsKey(add.Token.User) =>
+                $"there is no user {add.Token.User}",
+            AccountChange.AddToken add when list.Tokens.ContainsKey(add.Token.Id) =>
+                $"there is a token {add.Token.Id} already",
+            AccountChange.AddToken add when add.Token.Secret is null || add.Token.Note.Length > NoteCharactersMax =>
+                $"a token has a secret, and a note of at most {NoteCharactersMax} characters",
+            AccountChange.AddToken when list.Tokens.Count >= EachMax =>
+                $"there are {EachMax} tokens, as many as may be; revoke some",
+            AccountChange.RevokeToken revoke when !list.Tokens.ContainsKey(revoke.Id) =>
+                $"there is no token {revoke.Id}",
+            _ => null,
+        };
 
     private static void WriteChange(WriterSession session, AccountList list, AccountChange change)
     {
         switch (change)
         {
             case AccountChange.Put set:
-                var account = new Account(set.Name, set.Rights, set.Password ?? list.Accounts.GetValueOrDefault(set.Name)?.Password);
+                var account = new Account(
+                    set.Name,
+                    set.Rights,
+                    set.Password ?? list.Accounts.GetValueOrDefault(set.Name)?.Password
+                );
                 session.SetSetting(Users + set.Name, AccountCodec.ToText(account));
                 break;
             case AccountChange.Remove remove:

@@ -20,7 +20,7 @@ internal sealed class AutoincrementGaps(WriterSession session)
     // Finds the _graft_setting rows that store the gaps of tables that were dropped or renamed.
     private const string Dropped =
         $"SELECT name FROM _graft_setting WHERE name GLOB '{Setting}*' AND name NOT IN "
-            + $"(SELECT '{Setting}' || name FROM main.sqlite_master WHERE type='table')";
+        + $"(SELECT '{Setting}' || name FROM main.sqlite_master WHERE type='table')";
 
     private readonly Dictionary<string, Table> _tables = new(StringComparer.Ordinal);
 
@@ -107,7 +107,9 @@ internal sealed class AutoincrementGaps(WriterSession session)
                     (long first, long last) = table.LeftOut[at];
                     table.LeftOut.RemoveAt(at);
                     table.LeftOut.InsertRange(
-                        at, new[] { (first, id - 1), (id + 1, last) }.Where(static run => run.Item1 <= run.Item2));
+                        at,
+                        new[] { (first, id - 1), (id + 1, last) }.Where(static run => run.Item1 <= run.Item2)
+                    );
                 }
             }
 
@@ -119,8 +121,13 @@ internal sealed class AutoincrementGaps(WriterSession session)
 
             session.SetSetting(
                 Setting + name,
-                string.Join(' ', table.LeftOut.TakeLast(RunsMax).Select(static run => string.Create(
-                    CultureInfo.InvariantCulture, $"{run.First}-{run.Last}"))));
+                string.Join(
+                    ' ',
+                    table
+                        .LeftOut.TakeLast(RunsMax)
+                        .Select(static run => string.Create(CultureInfo.InvariantCulture, $"{run.First}-{run.Last}"))
+                )
+            );
         }
     }
 
@@ -129,13 +136,17 @@ internal sealed class AutoincrementGaps(WriterSession session)
         if (!_tables.TryGetValue(name, out Table? table))
         {
             table = new Table();
-            foreach (string run in (session.Setting(Setting + name) ?? "").Split(
-                ' ', StringSplitOptions.RemoveEmptyEntries))
+            foreach (
+                string run in (session.Setting(Setting + name) ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            )
             {
                 string[] ends = run.Split('-');
                 table.LeftOut.Add(
-                    (long.Parse(ends[0], CultureInfo.InvariantCulture),
-                        long.Parse(ends[1], CultureInfo.InvariantCulture)));
+                    (
+                        long.Parse(ends[0], CultureInfo.InvariantCulture),
+                        long.Parse(ends[1], CultureInfo.InvariantCulture)
+                    )
+                );
             }
 
             // Clients can lower sqlite_sequence, so drop the gaps that are no longer below it.

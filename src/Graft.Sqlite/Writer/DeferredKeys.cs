@@ -15,8 +15,8 @@ internal sealed class DeferredKeys(WriterSession session)
     internal bool AreEnforced { get; } = session.Connection.Scalar("PRAGMA foreign_keys") == "1";
 
     /// <summary>Checks whether the schema may have deferred foreign keys.</summary>
-    internal void ScanSchema(IEnumerable<SchemaObject> objects) => _hasDeferredKeys = AreEnforced
-        && objects.Any(static one => SqlText.Contains(one.Sql, "deferr"u8));
+    internal void ScanSchema(IEnumerable<SchemaObject> objects) =>
+        _hasDeferredKeys = AreEnforced && objects.Any(static one => SqlText.Contains(one.Sql, "deferr"u8));
 
     /// <summary>Called after a statement has changed rows.</summary>
     internal void RecordChange() => _mayCount |= _hasDeferredKeys;
@@ -43,8 +43,8 @@ internal sealed class DeferredKeys(WriterSession session)
         {
             commit.Run();
         }
-        catch (SqliteException refused) when (refused.Code == ResultCode.ConstraintForeignKey
-            && !session.HasOpenForeignKeys())
+        catch (SqliteException refused)
+            when (refused.Code == ResultCode.ConstraintForeignKey && !session.HasOpenForeignKeys())
         {
             _mayCount = true;
             Restart();

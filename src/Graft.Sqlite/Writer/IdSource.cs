@@ -45,7 +45,16 @@ internal sealed unsafe class IdSource : IDisposable
         fixed (byte* name = "graft_id\0"u8)
         {
             code = connection.Library.CreateFunctionV2(
-                connection.Handle, name, -1, Utf8 | DirectOnly, 0, &Call, 0, 0, 0);
+                connection.Handle,
+                name,
+                -1,
+                Utf8 | DirectOnly,
+                0,
+                &Call,
+                0,
+                0,
+                0
+            );
         }
 
         if (code != ResultCode.Ok)
@@ -203,8 +212,7 @@ internal sealed unsafe class IdSource : IDisposable
     private void SupplyId(nint context, int count, nint* values)
     {
         SqliteLibrary library = _session.Connection.Library;
-        string table = NameText.Of(
-            new ReadOnlySpan<byte>(library.ValueText(values[0]), library.ValueBytes(values[0])));
+        string table = NameText.Of(new ReadOnlySpan<byte>(library.ValueText(values[0]), library.ValueBytes(values[0])));
         long id = IdRun.ChosenBySqlite;
         bool isOutdated = false;
         try
@@ -212,7 +220,8 @@ internal sealed unsafe class IdSource : IDisposable
             isOutdated = HasOtherColumns(table, count, values);
 
             // A table's rowids reveal information about it, so require write permission.
-            id = _session.Hooks.Authorizer.Rights?.MayWrite(NameText.Fold(table)) == false ? IdRun.ChosenBySqlite
+            id =
+                _session.Hooks.Authorizer.Rights?.MayWrite(NameText.Fold(table)) == false ? IdRun.ChosenBySqlite
                 : _isAgain ? Repeat(table)
                 : Choose(table, isComputedFirst: count > 1 && library.ValueInt64(values[1]) != 0);
         }
@@ -250,9 +259,12 @@ internal sealed unsafe class IdSource : IDisposable
     private bool HasOtherColumns(string table, int count, nint* values)
     {
         SqliteLibrary library = _session.Connection.Library;
-        return _isAgain && count > 2 && _session.Rules.ComparesInsertedColumns
-            && Find(NameText.Fold(table)) is { } target && target.ColumnList != NameText.Of(
-                new ReadOnlySpan<byte>(library.ValueText(values[2]), library.ValueBytes(values[2])));
+        return _isAgain
+            && count > 2
+            && _session.Rules.ComparesInsertedColumns
+            && Find(NameText.Fold(table)) is { } target
+            && target.ColumnList
+                != NameText.Of(new ReadOnlySpan<byte>(library.ValueText(values[2]), library.ValueBytes(values[2])));
     }
 
     // Lifts the value limit: a lookup may read values longer than the statement's limit, and a node that has cached the
@@ -282,7 +294,9 @@ internal sealed unsafe class IdSource : IDisposable
         }
 
         long highest = Lookup(
-            $"SELECT max({TableShape.Quoted(target.RowId)}) FROM main.{TableShape.Quoted(target.Name)}", null) ?? 0;
+            $"SELECT max({TableShape.Quoted(target.RowId)}) FROM main.{TableShape.Quoted(target.Name)}",
+            null
+        ) ?? 0;
         if (target.IsAutoincrement)
         {
             highest = Math.Max(highest, LastUsed(target.Name));
@@ -310,12 +324,19 @@ internal sealed unsafe class IdSource : IDisposable
         // A row without a recorded rowid may get any, since only the results that the client saw must match. If the
         // table can no longer be looked up, it has changed in the meantime.
         long id = _ids!.Take(table) ?? IdRun.ChosenBySqlite;
-        if (id != IdRun.ChosenBySqlite && !Planted.IdsTakenUnseen
-            && (Find(NameText.Fold(table)) is not { } target
+        if (
+            id != IdRun.ChosenBySqlite
+            && !Planted.IdsTakenUnseen
+            && (
+                Find(NameText.Fold(table)) is not { } target
                 || Lookup(
                     $"SELECT 1 FROM main.{TableShape.Quoted(target.Name)} WHERE {TableShape.Quoted(target.RowId)}=?1",
-                    id) is not null
-                || (target.IsAutoincrement && !TryUse(target, id))))
+                    id
+                )
+                    is not null
+                || (target.IsAutoincrement && !TryUse(target, id))
+            )
+        )
         {
             Taken = table;
         }

@@ -13,7 +13,11 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal sealed class IndexMerges
 {
-    private static readonly byte[][] Tables = [[.. "_segdir"u8], [.. "_stat"u8]];
+    private static readonly byte[][] Tables =
+    [
+        [.. "_segdir"u8],
+        [.. "_stat"u8],
+    ];
 
     // The indexes that may still need to load the setting, or may have cached a rolled-back value.
     private readonly HashSet<string> _written = new(StringComparer.Ordinal);
@@ -58,8 +62,11 @@ internal sealed class IndexMerges
         {
             string index = NameText.Of(one.Name);
             string table = TableShape.Quoted($"{index}_stat");
-            if (one.IsVirtual && Modules.CanAutoMerge(Encoding.UTF8.GetString(one.Sql))
-                && Run(connection, $"SELECT 1 FROM {table} WHERE id=2 AND value<>0") == ResultCode.Row)
+            if (
+                one.IsVirtual
+                && Modules.CanAutoMerge(Encoding.UTF8.GetString(one.Sql))
+                && Run(connection, $"SELECT 1 FROM {table} WHERE id=2 AND value<>0") == ResultCode.Row
+            )
             {
                 Run(connection, Command(index, "automerge=0"));
             }

@@ -65,9 +65,10 @@ internal sealed unsafe partial class WriterHooks
         }
 
         // An action is reported with the text of the whole statement, which may be long.
-        traced.WordsLeft -= text[0] == '-' && text[1] == '-'
-            ? traced.Graph.WordsOfTraced(MemoryMarshal.CreateReadOnlySpanFromNullTerminated(text))
-            : 1;
+        traced.WordsLeft -=
+            text[0] == '-' && text[1] == '-'
+                ? traced.Graph.WordsOfTraced(MemoryMarshal.CreateReadOnlySpanFromNullTerminated(text))
+                : 1;
         _traced = traced;
         if (traced.WordsLeft < 0)
         {

@@ -201,13 +201,26 @@ internal sealed unsafe partial class WriterHooks : IDisposable
 
     private static WriterHooks Of(nint argument) => (WriterHooks)GCHandle.FromIntPtr(argument).Target!;
 
-    private void Register(ReadOnlySpan<byte> name, int arguments, delegate* unmanaged[Cdecl]<nint, int, nint*, void> function)
+    private void Register(
+        ReadOnlySpan<byte> name,
+        int arguments,
+        delegate* unmanaged[Cdecl]<nint, int, nint*, void> function
+    )
     {
         int code;
         fixed (byte* text = name)
         {
             code = _connection.Library.CreateFunctionV2(
-                _connection.Handle, text, arguments, Utf8 | Innocuous, GCHandle.ToIntPtr(_self), function, 0, 0, 0);
+                _connection.Handle,
+                text,
+                arguments,
+                Utf8 | Innocuous,
+                GCHandle.ToIntPtr(_self),
+                function,
+                0,
+                0,
+                0
+            );
         }
 
         if (code != ResultCode.Ok)
@@ -302,9 +315,15 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     {
         try
         {
-            return (int)Of(argument).Authorizer.Authorize(
-                (AuthorizerAction)action, SqliteLibrary.Span(first), SqliteLibrary.Span(second),
-                SqliteLibrary.Span(database), SqliteLibrary.Span(within));
+            return (int)
+                Of(argument)
+                    .Authorizer.Authorize(
+                        (AuthorizerAction)action,
+                        SqliteLibrary.Span(first),
+                        SqliteLibrary.Span(second),
+                        SqliteLibrary.Span(database),
+                        SqliteLibrary.Span(within)
+                    );
         }
         catch (Exception exception)
         {
@@ -324,8 +343,11 @@ internal sealed unsafe partial class WriterHooks : IDisposable
             }
 
             const long AutomergeRow = 2;
-            if (rowId == AutomergeRow && operation != (int)AuthorizerAction.Delete
-                && Of(argument).Authorizer.IsStatOfVirtual(SqliteLibrary.Span(table)))
+            if (
+                rowId == AutomergeRow
+                && operation != (int)AuthorizerAction.Delete
+                && Of(argument).Authorizer.IsStatOfVirtual(SqliteLibrary.Span(table))
+            )
             {
                 Of(argument).SawAutomerge = true;
             }

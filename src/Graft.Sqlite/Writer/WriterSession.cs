@@ -50,8 +50,13 @@ internal sealed class WriterSession : IDisposable
         Measure = new SqlMeasure(Rules.ReadsAsSqlite);
         Hooks = new WriterHooks(connection, Rules) { Times = factory.Times };
         Functions = new MeteredFunctions(
-            connection, factory.OpenFunctions(entryClock: true), isQuery: false, Rules.MarksSubtypes, Rules.HasDecimals,
-            Rules.BoundsCollectedTexts);
+            connection,
+            factory.OpenFunctions(entryClock: true),
+            isQuery: false,
+            Rules.MarksSubtypes,
+            Rules.HasDecimals,
+            Rules.BoundsCollectedTexts
+        );
         Functions.Recorded.AreSupported = Rules.TellsResults;
         try
         {
@@ -70,9 +75,14 @@ internal sealed class WriterSession : IDisposable
             _batch = (Own("BEGIN IMMEDIATE"), Own("COMMIT"), Own("ROLLBACK"));
             _row = (
                 Own("DELETE FROM _graft_row WHERE 0"),
-                Own("INSERT INTO _graft_row(key, value) VALUES(?1, ?2) ON CONFLICT(key) DO UPDATE SET value=excluded.value"),
-                Own("DELETE FROM _graft_row WHERE key=?1"));
-            _setSetting = Own("INSERT INTO _graft_setting(name, value) VALUES(?1, ?2) ON CONFLICT(name) DO UPDATE SET value=excluded.value");
+                Own(
+                    "INSERT INTO _graft_row(key, value) VALUES(?1, ?2) ON CONFLICT(key) DO UPDATE SET value=excluded.value"
+                ),
+                Own("DELETE FROM _graft_row WHERE key=?1")
+            );
+            _setSetting = Own(
+                "INSERT INTO _graft_setting(name, value) VALUES(?1, ?2) ON CONFLICT(name) DO UPDATE SET value=excluded.value"
+            );
             Cache.ExpiryProbe = Own("SELECT 1 WHERE 0");
             Entry = new Savepoint(this, "graft_entry");
             Transaction = new Savepoint(this, "graft_transaction");
@@ -234,7 +244,10 @@ internal sealed class WriterSession : IDisposable
     {
         if (Vfs.SawFailure)
         {
-            throw new SqliteException(ResultCode.InputOutput, "A call to a file of the database has failed; what is in memory may rest on that.");
+            throw new SqliteException(
+                ResultCode.InputOutput,
+                "A call to a file of the database has failed; what is in memory may rest on that."
+            );
         }
     }
 
@@ -305,9 +318,13 @@ internal sealed class WriterSession : IDisposable
     /// Returns the trigger names, excluding those shared with a view, because the authorizer reports both in the same
     /// way.
     /// </summary>
-    internal IReadOnlySet<string> Triggers() => _triggers ??= TableShape.Column(
-        Connection, "SELECT name FROM sqlite_master WHERE type='trigger' AND name NOT IN (SELECT name FROM sqlite_master WHERE type='view')")
-        .ToHashSet(StringComparer.Ordinal);
+    internal IReadOnlySet<string> Triggers() =>
+        _triggers ??= TableShape
+            .Column(
+                Connection,
+                "SELECT name FROM sqlite_master WHERE type='trigger' AND name NOT IN (SELECT name FROM sqlite_master WHERE type='view')"
+            )
+            .ToHashSet(StringComparer.Ordinal);
 
     /// <summary>
     /// Reloads the schema information: clears the statement cache, finds the virtual tables and connects them.
@@ -325,7 +342,8 @@ internal sealed class WriterSession : IDisposable
         Hooks.Authorizer.ViewsOfOwn = Rules.JudgesOpenedTables ? Names.ViewsOfOwn : SchemaNames.Empty.ViewsOfOwn;
         (string Name, string Sql)[] tables =
         [
-            .. objects.Where(static one => one.IsVirtual)
+            .. objects
+                .Where(static one => one.IsVirtual)
                 .Select(static one => (NameText.Of(one.Name), Encoding.UTF8.GetString(one.Sql))),
         ];
         Hooks.Authorizer.SetVirtualTables(tables);
@@ -366,7 +384,9 @@ internal sealed class WriterSession : IDisposable
     /// <summary>Stores a chunk of an upload.</summary>
     internal void AddPiece(long offset, ReadOnlySpan<byte> bytes)
     {
-        using SqliteStatement write = Connection.Prepare("INSERT OR REPLACE INTO _graft_load(offset, bytes) VALUES(?1, ?2)");
+        using SqliteStatement write = Connection.Prepare(
+            "INSERT OR REPLACE INTO _graft_load(offset, bytes) VALUES(?1, ?2)"
+        );
         write.BindInteger(1, offset);
         write.BindBlob(2, bytes);
         write.Run();
@@ -386,14 +406,18 @@ internal sealed class WriterSession : IDisposable
     /// <summary>Whether a database's schema has more objects than SQLite's compiler has stack for.</summary>
     internal static bool HasTooManyObjects(SqliteConnection connection)
     {
-        using SqliteStatement count = connection.Prepare("SELECT total(type='view'), total(type IN ('table', 'trigger')) FROM sqlite_master");
+        using SqliteStatement count = connection.Prepare(
+            "SELECT total(type='view'), total(type IN ('table', 'trigger')) FROM sqlite_master"
+        );
         count.StepOrThrow();
         return count.Integer(0) > FixedSettings.ViewsMax || count.Integer(1) > FixedSettings.TablesAndTriggersMax;
     }
 
     /// <summary>Whether a client's object has taken a name that is reserved for Graft.</summary>
     internal bool HasForeignOwnNames() =>
-        Connection.Scalar($"SELECT count(*)<>{OwnNames.TableCount} FROM sqlite_master WHERE name LIKE '\\_graft\\_%' ESCAPE '\\'") != "0";
+        Connection.Scalar(
+            $"SELECT count(*)<>{OwnNames.TableCount} FROM sqlite_master WHERE name LIKE '\\_graft\\_%' ESCAPE '\\'"
+        ) != "0";
 
     /// <summary>The reason to reject a name that hides a pragma function; null if there is none.</summary>
     internal string? FindReservedName() => Rules.ReservesPragmaNames ? PragmaNames.FindConflict(Names.Objects) : null;

@@ -54,7 +54,9 @@ public static class DiskSelfTest
 
     private static string? WriteAndReadBack(FileDisk disk)
     {
-        byte[] text = Encoding.UTF8.GetBytes("Graft writes this file to see whether the directory can be trusted, and deletes it.\n");
+        byte[] text = Encoding.UTF8.GetBytes(
+            "Graft writes this file to see whether the directory can be trusted, and deletes it.\n"
+        );
         disk.CreateDirectory("");
         disk.DeleteIfExists(FileName);
         using (IDiskFile file = disk.Open(FileName, DiskAccess.Create))

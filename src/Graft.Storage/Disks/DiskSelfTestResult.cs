@@ -12,5 +12,6 @@ public sealed class DiskSelfTestResult
     public string? Failure { get; }
 
     /// <inheritdoc/>
-    public override string ToString() => Failure ?? "The data directory writes, flushes, reads back, and reports a flush that fails.";
+    public override string ToString() =>
+        Failure ?? "The data directory writes, flushes, reads back, and reports a flush that fails.";
 }

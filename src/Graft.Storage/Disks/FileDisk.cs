@@ -34,9 +34,7 @@ public sealed class FileDisk : IDisk
     /// subdirectory.
     /// </param>
     public FileDisk(string root)
-        : this(root, SystemCalls.Current)
-    {
-    }
+        : this(root, SystemCalls.Current) { }
 
     internal FileDisk(string root, ISystemCalls calls)
     {
@@ -81,7 +79,12 @@ public sealed class FileDisk : IDisk
     // created.
     private void EnsureRootDurable(string? last)
     {
-        if (_isRootDurable || last is null || last.Length > _root.Length || Path.GetDirectoryName(last) is not string parent)
+        if (
+            _isRootDurable
+            || last is null
+            || last.Length > _root.Length
+            || Path.GetDirectoryName(last) is not string parent
+        )
         {
             return;
         }
@@ -113,12 +116,13 @@ public sealed class FileDisk : IDisk
         do
         {
             found = _calls.Exists(path);
-        }
-        while (found.Failed && _calls.IsInterrupted(found.Error));
+        } while (found.Failed && _calls.IsInterrupted(found.Error));
 
         if (found.Failed)
         {
-            return _calls.Classify(found.Error) == DiskError.NotFound ? false : throw Error("look for", file, found.Error);
+            return _calls.Classify(found.Error) == DiskError.NotFound
+                ? false
+                : throw Error("look for", file, found.Error);
         }
 
         return !Directory.Exists(path);
@@ -144,7 +148,11 @@ public sealed class FileDisk : IDisk
         if (renamed.Failed)
         {
             throw new DiskException(
-                _calls.Classify(renamed.Error), "rename", file, $"to {newPath}: {_calls.Describe(renamed.Error)}");
+                _calls.Classify(renamed.Error),
+                "rename",
+                file,
+                $"to {newPath}: {_calls.Describe(renamed.Error)}"
+            );
         }
     }
 
@@ -176,8 +184,7 @@ public sealed class FileDisk : IDisk
             do
             {
                 locked = _calls.Lock(handle);
-            }
-            while (locked.Failed && _calls.IsInterrupted(locked.Error));
+            } while (locked.Failed && _calls.IsInterrupted(locked.Error));
 
             if (locked.Failed)
             {
@@ -220,7 +227,11 @@ public sealed class FileDisk : IDisk
             if (_failedDirectories.TryGetValue(path, out DiskException? earlier))
             {
                 throw new DiskException(
-                    DiskError.Failed, "flush", directory, $"what it holds is unknown since an earlier failure. {earlier.Message}");
+                    DiskError.Failed,
+                    "flush",
+                    directory,
+                    $"what it holds is unknown since an earlier failure. {earlier.Message}"
+                );
             }
         }
 
@@ -229,8 +240,7 @@ public sealed class FileDisk : IDisk
         do
         {
             flushed = _calls.FlushDirectory(handle);
-        }
-        while (flushed.Failed && _calls.IsInterrupted(flushed.Error));
+        } while (flushed.Failed && _calls.IsInterrupted(flushed.Error));
 
         if (flushed.Failed && !(isAbove && _calls.HasNoFlush(flushed.Error)))
         {
@@ -251,8 +261,7 @@ public sealed class FileDisk : IDisk
         do
         {
             opened = _calls.Open(path, how, out handle);
-        }
-        while (opened.Failed && _calls.IsInterrupted(opened.Error));
+        } while (opened.Failed && _calls.IsInterrupted(opened.Error));
 
         return opened.Failed ? throw Error(operation, given, opened.Error) : handle;
     }
@@ -292,10 +301,15 @@ public sealed class FileDisk : IDisk
         if (path.AsSpan().ContainsAny('\\', ':', '\0') || path.Split('/').Any(part => part is "" or "." or ".."))
         {
             throw new ArgumentException(
-                $"'{path}' is no path below the data directory: names separated by '/', none of them empty, '.' or '..'.", nameof(path));
+                $"'{path}' is no path below the data directory: names separated by '/', none of them empty, '.' or '..'.",
+                nameof(path)
+            );
         }
 
-        return Path.Join(_root, Path.DirectorySeparatorChar == '/' ? path : path.Replace('/', Path.DirectorySeparatorChar));
+        return Path.Join(
+            _root,
+            Path.DirectorySeparatorChar == '/' ? path : path.Replace('/', Path.DirectorySeparatorChar)
+        );
     }
 
     private DiskException Error(string operation, string path, int error) =>

@@ -38,9 +38,7 @@ public interface IDiskFile : IDisposable
     /// Starts asynchronous writeback of a range, to shorten a subsequent <see cref="Flush"/>. This is only a hint: it
     /// makes nothing durable, and errors are reported by the flush.
     /// </summary>
-    void BeginFlush(long offset, long length)
-    {
-    }
+    void BeginFlush(long offset, long length) { }
 
     /// <summary>
     /// Makes all data written so far durable (fsync), including the file length needed to read it back.

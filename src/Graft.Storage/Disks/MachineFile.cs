@@ -128,8 +128,7 @@ internal sealed unsafe class MachineFile : IDiskFile
         do
         {
             flushed = _calls.Flush(_handle);
-        }
-        while (flushed.Failed && _calls.IsInterrupted(flushed.Error));
+        } while (flushed.Failed && _calls.IsInterrupted(flushed.Error));
 
         if (flushed.Failed)
         {
@@ -146,8 +145,7 @@ internal sealed unsafe class MachineFile : IDiskFile
         do
         {
             set = _calls.SetLength(_handle, length);
-        }
-        while (set.Failed && _calls.IsInterrupted(set.Error));
+        } while (set.Failed && _calls.IsInterrupted(set.Error));
 
         if (set.Failed)
         {
@@ -211,7 +209,12 @@ internal sealed unsafe class MachineFile : IDiskFile
             // POSIX allows a write to return zero without an error, which would make this loop spin forever.
             if (written.Value == 0)
             {
-                throw new DiskException(DiskError.Failed, "write", _path, "the system took none of the bytes and named no error");
+                throw new DiskException(
+                    DiskError.Failed,
+                    "write",
+                    _path,
+                    "the system took none of the bytes and named no error"
+                );
             }
 
             offset += written.Value;
@@ -236,7 +239,11 @@ internal sealed unsafe class MachineFile : IDiskFile
         if (_failedFlush is not null)
         {
             throw new DiskException(
-                DiskError.Failed, operation, _path, $"what it holds is unknown since an earlier failure. {_failedFlush.Message}");
+                DiskError.Failed,
+                operation,
+                _path,
+                $"what it holds is unknown since an earlier failure. {_failedFlush.Message}"
+            );
         }
     }
 

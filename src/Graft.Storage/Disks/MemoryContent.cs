@@ -31,7 +31,7 @@ internal sealed class MemoryContent
         lock (_lock)
         {
             int count = (int)Math.Clamp(_length - offset, 0, buffer.Length);
-            for (int done = 0; done < count;)
+            for (int done = 0; done < count; )
             {
                 (int page, int within) = Locate(offset + done);
                 int part = Math.Min(count - done, PageBytes - within);
@@ -56,7 +56,7 @@ internal sealed class MemoryContent
     {
         lock (_lock)
         {
-            for (int done = 0; done < data.Length;)
+            for (int done = 0; done < data.Length; )
             {
                 (int page, int within) = Locate(offset + done);
                 int part = Math.Min(data.Length - done, PageBytes - within);

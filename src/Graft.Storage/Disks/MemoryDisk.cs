@@ -171,8 +171,8 @@ public sealed class MemoryDisk : IDisk
         return
         [
             .. from path in paths
-               where path.Length > 0 && ParentOf(path) == directory
-               select path[(path.LastIndexOf('/') + 1)..],
+            where path.Length > 0 && ParentOf(path) == directory
+            select path[(path.LastIndexOf('/') + 1)..],
         ];
     }
 

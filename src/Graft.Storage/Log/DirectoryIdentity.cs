@@ -44,7 +44,8 @@ internal sealed class DirectoryIdentity
         catch (DiskException failure) when (failure.Error == DiskError.Locked)
         {
             throw new StorageRefusedException(
-                $"The data directory is in use. {failure.Message.TrimEnd('.')}. Two processes on one log would destroy it; stop the other first.");
+                $"The data directory is in use. {failure.Message.TrimEnd('.')}. Two processes on one log would destroy it; stop the other first."
+            );
         }
         catch (DiskException failure)
         {
@@ -66,7 +67,8 @@ internal sealed class DirectoryIdentity
         else if (hasLog)
         {
             throw new StorageRefusedException(
-                "The data directory has a log but no file 'identity', so nothing says whose log it is. Restore the file, or give the node an empty directory: it then joins as a new node.");
+                "The data directory has a log but no file 'identity', so nothing says whose log it is. Restore the file, or give the node an empty directory: it then joins as a new node."
+            );
         }
         else
         {
@@ -100,23 +102,43 @@ internal sealed class DirectoryIdentity
     private void Read()
     {
         using IDiskFile file = _disk.Open(Path, DiskAccess.Read);
-        bool hasFirst = TryReadSlot(file, 0, out ulong firstWrites, out uint firstStarts, out ulong firstSegment, out ulong firstSalt);
-        bool hasSecond = TryReadSlot(file, SlotSize, out ulong secondWrites, out uint secondStarts, out ulong secondSegment, out ulong secondSalt);
+        bool hasFirst = TryReadSlot(
+            file,
+            0,
+            out ulong firstWrites,
+            out uint firstStarts,
+            out ulong firstSegment,
+            out ulong firstSalt
+        );
+        bool hasSecond = TryReadSlot(
+            file,
+            SlotSize,
+            out ulong secondWrites,
+            out uint secondStarts,
+            out ulong secondSegment,
+            out ulong secondSalt
+        );
         if (!hasFirst && !hasSecond)
         {
             // Report a read error as such: the data may be intact and readable on the next start. Reporting corruption
             // would make the operator discard a node that lost nothing.
-            throw _unreadable ?? (Exception)new StorageRefusedException(
-                "The file 'identity' is damaged in both its copies, so nothing says whose log this is. Restore the file, or give the node an empty directory: it then joins as a new node.");
+            throw _unreadable
+                ?? (Exception)
+                    new StorageRefusedException(
+                        "The file 'identity' is damaged in both its copies, so nothing says whose log this is. Restore the file, or give the node an empty directory: it then joins as a new node."
+                    );
         }
 
         bool isFirst = hasFirst && (!hasSecond || firstWrites > secondWrites);
-        (_writes, Incarnation, NewestSegment) = isFirst ? (firstWrites, firstStarts, firstSegment) : (secondWrites, secondStarts, secondSegment);
+        (_writes, Incarnation, NewestSegment) = isFirst
+            ? (firstWrites, firstStarts, firstSegment)
+            : (secondWrites, secondStarts, secondSegment);
         Salt = isFirst ? firstSalt : secondSalt;
         if (Incarnation > uint.MaxValue - 3)
         {
             throw new StorageRefusedException(
-                $"The directory says that it was started {Incarnation} times, and there is no number for the next start. Give the node an empty directory: it then joins as a new node.");
+                $"The directory says that it was started {Incarnation} times, and there is no number for the next start. Give the node an empty directory: it then joins as a new node."
+            );
         }
 
         EnsureDurable();
@@ -137,14 +159,24 @@ internal sealed class DirectoryIdentity
         file.Flush();
     }
 
-    private bool TryReadSlot(IDiskFile file, int at, out ulong writes, out uint starts, out ulong segment, out ulong salt)
+    private bool TryReadSlot(
+        IDiskFile file,
+        int at,
+        out ulong writes,
+        out uint starts,
+        out ulong segment,
+        out ulong salt
+    )
     {
         (writes, starts, segment, salt) = (0, 0, 0, 0);
         Span<byte> bytes = stackalloc byte[Used];
         try
         {
-            if (!file.TryReadFully(bytes, at) || !bytes[..8].SequenceEqual(Magic)
-                || BinaryPrimitives.ReadUInt32LittleEndian(bytes[60..]) != Crc32C.Of(bytes[..60]))
+            if (
+                !file.TryReadFully(bytes, at)
+                || !bytes[..8].SequenceEqual(Magic)
+                || BinaryPrimitives.ReadUInt32LittleEndian(bytes[60..]) != Crc32C.Of(bytes[..60])
+            )
             {
                 return false;
             }
@@ -159,7 +191,8 @@ internal sealed class DirectoryIdentity
         if (version > CurrentVersion)
         {
             throw new StorageRefusedException(
-                $"The data directory was written in format {version}; this program knows formats up to {CurrentVersion}. Start it with a newer program.");
+                $"The data directory was written in format {version}; this program knows formats up to {CurrentVersion}. Start it with a newer program."
+            );
         }
 
         var cluster = new ClusterId(BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]));
@@ -167,7 +200,8 @@ internal sealed class DirectoryIdentity
         if (cluster != _options.Cluster || node != _options.Node)
         {
             throw new StorageRefusedException(
-                $"The data directory belongs to node {node} of cluster {cluster}; this is node {_options.Node} of cluster {_options.Cluster}. Check the directory that was given.");
+                $"The data directory belongs to node {node} of cluster {cluster}; this is node {_options.Node} of cluster {_options.Cluster}. Check the directory that was given."
+            );
         }
 
         starts = BinaryPrimitives.ReadUInt32LittleEndian(bytes[12..]);

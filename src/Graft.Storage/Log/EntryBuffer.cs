@@ -16,9 +16,7 @@ public sealed class EntryBuffer
     /// </param>
     /// <exception cref="ArgumentOutOfRangeException">The limit is not positive.</exception>
     public EntryBuffer(int maxBytes = 1 << 20)
-        : this(maxBytes, readAhead: 64 << 10)
-    {
-    }
+        : this(maxBytes, readAhead: 64 << 10) { }
 
     /// <param name="maxBytes">
     /// The maximum payload bytes per read. The first entry is returned regardless of its size.
@@ -71,12 +69,15 @@ public sealed class EntryBuffer
         }
 
         body.CopyTo(_bytes.AsSpan(_used));
-        _entries.Add(new StoredEntry(
-            EntryId.Of(header.Term, header.Index),
-            (EntryKind)header.Kind,
-            _bytes.AsMemory(_used, body.Length),
-            header.BodyChecksum,
-            (header.Flags & RecordFlags.HeadersOnly) != 0));
+        _entries.Add(
+            new StoredEntry(
+                EntryId.Of(header.Term, header.Index),
+                (EntryKind)header.Kind,
+                _bytes.AsMemory(_used, body.Length),
+                header.BodyChecksum,
+                (header.Flags & RecordFlags.HeadersOnly) != 0
+            )
+        );
         _used += body.Length;
     }
 

@@ -11,11 +11,15 @@ namespace Graft.Storage;
 public static class EntryChecksum
 {
     /// <summary>The CRC-32C of the entry's index, term, kind and payload (docs/internals/storage-format.md, 2.2).</summary>
-    public static uint Of(EntryId id, EntryKind kind, ReadOnlySpan<byte> payload) => Of(id.Index.Value, id.Term.Value, (byte)kind, payload);
+    public static uint Of(EntryId id, EntryKind kind, ReadOnlySpan<byte> payload) =>
+        Of(id.Index.Value, id.Term.Value, (byte)kind, payload);
 
     internal static uint Of(ulong index, ulong term, byte kind, ReadOnlySpan<byte> body)
     {
-        uint crc = BitOperations.Crc32C(BitOperations.Crc32C(uint.MaxValue, index), Planted.ChecksumWithoutTerm ? 0 : term);
+        uint crc = BitOperations.Crc32C(
+            BitOperations.Crc32C(uint.MaxValue, index),
+            Planted.ChecksumWithoutTerm ? 0 : term
+        );
         return Crc32C.Continue(~BitOperations.Crc32C(crc, kind), body);
     }
 }

@@ -9,11 +9,13 @@ internal readonly record struct EntryRun(ulong First, ulong Last, ulong Term, ul
 {
     internal const int Size = 32;
 
-    internal static EntryRun Read(ReadOnlySpan<byte> bytes) => new(
-        BinaryPrimitives.ReadUInt64LittleEndian(bytes),
-        BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]),
-        BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]),
-        BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]));
+    internal static EntryRun Read(ReadOnlySpan<byte> bytes) =>
+        new(
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes),
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..])
+        );
 
     /// <summary>Whether a record body is valid: it must consist of ascending, contiguous runs.</summary>
     internal static bool AreValid(ReadOnlySpan<byte> body)
@@ -22,8 +24,13 @@ internal readonly record struct EntryRun(ulong First, ulong Last, ulong Term, ul
         for (int at = 0; at + Size <= body.Length; at += Size)
         {
             EntryRun run = Read(body[at..]);
-            if (run.First > run.Last || run.First == 0 || run.Last >= RecordHeader.NumberLimit || run.Term >= RecordHeader.NumberLimit
-                || (previous > 0 && run.First != previous + 1))
+            if (
+                run.First > run.Last
+                || run.First == 0
+                || run.Last >= RecordHeader.NumberLimit
+                || run.Term >= RecordHeader.NumberLimit
+                || (previous > 0 && run.First != previous + 1)
+            )
             {
                 return false;
             }

@@ -73,9 +73,15 @@ internal sealed class GroupRecovery(GroupLog log)
     {
         ulong index = header.Index;
         bool isKnown = log.Index.TryFind(index, out ulong known, out _);
-        if (index > log.Start.At.Index.Value && index <= log.Last.Index.Value && header.Sequence > log.Born && (!isKnown || known == segment)
+        if (
+            index > log.Start.At.Index.Value
+            && index <= log.Last.Index.Value
+            && header.Sequence > log.Born
+            && (!isKnown || known == segment)
             && ((_expected.TryFind(index, out ulong expected) && expected == segment) || Planted.DeadEntriesBelieved)
-            && log.Terms.TryFind(index, out ulong term) && (term == header.Term || Planted.DeadEntriesBelieved))
+            && log.Terms.TryFind(index, out ulong term)
+            && (term == header.Term || Planted.DeadEntriesBelieved)
+        )
         {
             Place(header, segment, offset, body, isBodyIntact: true);
         }
@@ -127,7 +133,11 @@ internal sealed class GroupRecovery(GroupLog log)
 
         _hasStart = isBodyIntact && body.Length >= sizeof(ulong);
         LogStart start = _hasStart
-            ? new LogStart(at, new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(body)), body[sizeof(ulong)..].ToArray())
+            ? new LogStart(
+                at,
+                new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(body)),
+                body[sizeof(ulong)..].ToArray()
+            )
             : new LogStart(at, LogIndex.Zero, default);
         if (isReset || at.Index >= log.Last.Index)
         {
@@ -150,7 +160,10 @@ internal sealed class GroupRecovery(GroupLog log)
         log.Born = row.Born;
         if (_isPending)
         {
-            bool isUntouched = Planted.DamageForgiven || row.Batch == log.TouchedBy || (row.PreviousBatch == log.TouchedBy && row.Batch > damagedThrough);
+            bool isUntouched =
+                Planted.DamageForgiven
+                || row.Batch == log.TouchedBy
+                || (row.PreviousBatch == log.TouchedBy && row.Batch > damagedThrough);
             if (!isUntouched)
             {
                 _suspectAbove = Math.Min(_suspectAbove ?? ulong.MaxValue, _commitBeforeDamage);
@@ -180,7 +193,10 @@ internal sealed class GroupRecovery(GroupLog log)
             if (log.Terms.TryFind(row.Last.Index.Value, out ulong term) && term != row.Last.Term.Value)
             {
                 // The last index has a different term than the row says, so the uncommitted entries can't be trusted.
-                _suspectAbove = Math.Min(_suspectAbove ?? ulong.MaxValue, Math.Min(row.HardState.Commit.Value, row.Last.Index.Value - 1));
+                _suspectAbove = Math.Min(
+                    _suspectAbove ?? ulong.MaxValue,
+                    Math.Min(row.HardState.Commit.Value, row.Last.Index.Value - 1)
+                );
             }
 
             log.Last = row.Last;
@@ -209,7 +225,8 @@ internal sealed class GroupRecovery(GroupLog log)
         {
             intact = hole - 1;
             missing = _expected.TryFind(hole, out ulong segment)
-                ? $"Entry {hole} can't be read in segment {Segment.NameOf(segment)}. " : $"Entry {hole} can't be read. ";
+                ? $"Entry {hole} can't be read in segment {Segment.NameOf(segment)}. "
+                : $"Entry {hole} can't be read. ";
         }
 
         // Unless a later row confirmed them, entries above the commit index at the point of corruption may have been
@@ -225,12 +242,14 @@ internal sealed class GroupRecovery(GroupLog log)
         if (hasLost)
         {
             EntryId? earlier = log.Lost is { } before ? before.HighestAcknowledged : EntryId.Zero;
-            EntryId? mark = !_isPending && earlier is { } known ? (known.IsAtLeastAsUpToDateAs(highest) ? known : highest) : null;
+            EntryId? mark =
+                !_isPending && earlier is { } known ? (known.IsAtLeastAsUpToDateAs(highest) ? known : highest) : null;
             log.Lost = new LostEntries(mark);
             Cut(intact);
             notes.Add(
                 $"{log.Id} lost entries. {missing}It holds them up to {log.Last} and may have acknowledged "
-                + $"{(mark is { } id ? $"up to {id}" : "more, nobody knows how far")}. It votes with care and refills from its leader.");
+                    + $"{(mark is { } id ? $"up to {id}" : "more, nobody knows how far")}. It votes with care and refills from its leader."
+            );
         }
 
         // Entries in a torn batch were never acknowledged, and the commit index must not point at them.
@@ -246,16 +265,34 @@ internal sealed class GroupRecovery(GroupLog log)
             runs.Add(new TermRun(new Term(run.Value), new LogIndex(run.First), new LogIndex(run.Last)));
         }
 
-        ImmutableArray<(LogIndex, ReadOnlyMemory<byte>)>.Builder memberships = ImmutableArray.CreateBuilder<(LogIndex, ReadOnlyMemory<byte>)>();
+        ImmutableArray<(LogIndex, ReadOnlyMemory<byte>)>.Builder memberships = ImmutableArray.CreateBuilder<(
+            LogIndex,
+            ReadOnlyMemory<byte>
+        )>();
         foreach ((ulong index, (ulong term, byte[] body)) in _memberships)
         {
-            if (index > log.Start.At.Index.Value && index <= log.Last.Index.Value && log.Terms.TryFind(index, out ulong now) && now == term)
+            if (
+                index > log.Start.At.Index.Value
+                && index <= log.Last.Index.Value
+                && log.Terms.TryFind(index, out ulong now)
+                && now == term
+            )
             {
                 memberships.Add((new LogIndex(index), body));
             }
         }
 
-        return new RecoveredGroup(log.Id, log.HardState, log.Start, runs.ToImmutable(), memberships.ToImmutable(), log.Lost) { Sizes = _sizes.Of(log.Index.Segments) };
+        return new RecoveredGroup(
+            log.Id,
+            log.HardState,
+            log.Start,
+            runs.ToImmutable(),
+            memberships.ToImmutable(),
+            log.Lost
+        )
+        {
+            Sizes = _sizes.Of(log.Index.Segments),
+        };
     }
 
     private void Place(in RecordHeader header, ulong segment, long offset, ReadOnlySpan<byte> body, bool isBodyIntact)
@@ -283,8 +320,10 @@ internal sealed class GroupRecovery(GroupLog log)
         {
             log.Terms.RemoveAbove(index);
             log.Index.RemoveAbove(index);
-            log.Last = index == log.Start.At.Index.Value ? log.Start.At
-                : EntryId.Of(log.Terms.TryFind(index, out ulong term) ? term : 0, index);
+            log.Last =
+                index == log.Start.At.Index.Value
+                    ? log.Start.At
+                    : EntryId.Of(log.Terms.TryFind(index, out ulong term) ? term : 0, index);
         }
     }
 }

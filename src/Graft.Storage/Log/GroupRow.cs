@@ -12,7 +12,8 @@ internal readonly record struct GroupRow(
     LostEntries? Lost,
     ulong Batch,
     ulong PreviousBatch,
-    ulong Born)
+    ulong Born
+)
 {
     internal const int Size = 112;
 
@@ -54,7 +55,10 @@ internal readonly record struct GroupRow(
     {
         ulong flags = Word(bytes, 8);
         NodeId? vote = (flags & HasVoted) != 0 ? new NodeId(Word(bytes, 24)) : null;
-        LogKind kind = (flags & IsDecided) == 0 ? LogKind.Undecided : (flags & IsHeadersOnly) != 0 ? LogKind.HeadersOnly : LogKind.Full;
+        LogKind kind =
+            (flags & IsDecided) == 0 ? LogKind.Undecided
+            : (flags & IsHeadersOnly) != 0 ? LogKind.HeadersOnly
+            : LogKind.Full;
         EntryId? highest = (flags & KnowsHighest) != 0 ? EntryId.Of(Word(bytes, 80), Word(bytes, 72)) : null;
         return new GroupRow(
             new GroupId(Word(bytes, 0)),
@@ -64,13 +68,15 @@ internal readonly record struct GroupRow(
             (flags & HasLost) != 0 ? new LostEntries(highest) : null,
             Word(bytes, 88),
             Word(bytes, 96),
-            Word(bytes, 104));
+            Word(bytes, 104)
+        );
     }
 
     internal void Write(Span<byte> bytes)
     {
         EntryId highest = Lost?.HighestAcknowledged ?? EntryId.Zero;
-        ulong flags = (HardState.VotedFor is null ? 0 : HasVoted)
+        ulong flags =
+            (HardState.VotedFor is null ? 0 : HasVoted)
             | (HardState.Log == LogKind.Undecided ? 0 : IsDecided)
             | (HardState.Log == LogKind.HeadersOnly ? IsHeadersOnly : 0)
             | (Lost is null ? 0 : HasLost)
@@ -93,5 +99,6 @@ internal readonly record struct GroupRow(
 
     private static ulong Word(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadUInt64LittleEndian(bytes[at..]);
 
-    private static void Put(Span<byte> bytes, int at, ulong value) => BinaryPrimitives.WriteUInt64LittleEndian(bytes[at..], value);
+    private static void Put(Span<byte> bytes, int at, ulong value) =>
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[at..], value);
 }

@@ -158,7 +158,13 @@ internal sealed class IntervalMap
 
     private void MergeWithNext(int at)
     {
-        if (at + 1 < _count && Runs[at] is var run && Runs[at + 1] is var next && run.Last + 1 == next.First && run.Value == next.Value)
+        if (
+            at + 1 < _count
+            && Runs[at] is var run
+            && Runs[at + 1] is var next
+            && run.Last + 1 == next.First
+            && run.Value == next.Value
+        )
         {
             _runs[_first + at] = run with { Last = next.Last };
             RemoveAt(at + 1);

@@ -98,9 +98,10 @@ internal sealed class LogEnd(SegmentFiles files)
         uint check = 0;
         while (Image.TryRead(at, out RecordHeader header) && Image.IsBodyIntact(at, header))
         {
-            bool follows = records > 0
-                ? header.Sequence == sequence + 1 && header.Previous == check
-                : header.Kind == RecordKind.Segments;
+            bool follows =
+                records > 0
+                    ? header.Sequence == sequence + 1 && header.Previous == check
+                    : header.Kind == RecordKind.Segments;
             if (!follows)
             {
                 return false;
@@ -128,8 +129,9 @@ internal sealed class LogEnd(SegmentFiles files)
         var named = new SortedDictionary<ulong, ulong>();
         for (int i = 0; i + WriteAheadLog.NamedSegmentSize <= body.Length; i += WriteAheadLog.NamedSegmentSize)
         {
-            named[BinaryPrimitives.ReadUInt64LittleEndian(body[i..])] =
-                BinaryPrimitives.ReadUInt64LittleEndian(body[(i + sizeof(ulong))..]);
+            named[BinaryPrimitives.ReadUInt64LittleEndian(body[i..])] = BinaryPrimitives.ReadUInt64LittleEndian(
+                body[(i + sizeof(ulong))..]
+            );
         }
 
         return named;
@@ -140,7 +142,7 @@ internal sealed class LogEnd(SegmentFiles files)
     {
         ulong whole = 0;
         var retired = new List<(ulong Batch, ulong Segment)>();
-        for (long at = SegmentHeader.Size; (at = Image.Find(at, 0)) >= 0;)
+        for (long at = SegmentHeader.Size; (at = Image.Find(at, 0)) >= 0; )
         {
             Image.TryRead(at, out RecordHeader header);
             whole = Math.Max(whole, header.Kind == RecordKind.End ? header.Batch : header.Batch - 1);
@@ -164,7 +166,7 @@ internal sealed class LogEnd(SegmentFiles files)
     private ulong LowestBatch(long from)
     {
         ulong lowest = ulong.MaxValue;
-        for (long at = from; (at = Image.Find(at, 0)) >= 0;)
+        for (long at = from; (at = Image.Find(at, 0)) >= 0; )
         {
             Image.TryRead(at, out RecordHeader header);
             lowest = Math.Min(lowest, header.Batch);

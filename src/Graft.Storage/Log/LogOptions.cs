@@ -52,12 +52,18 @@ public sealed record LogOptions
     {
         if (SegmentBytes is < 64 << 10 or > 1 << 30 || SegmentBytes % SegmentHeader.Size != 0)
         {
-            throw new ArgumentException($"A segment has 64 KiB to 1 GiB, in steps of 4 KiB; {SegmentBytes} bytes were asked for.", paramName: null);
+            throw new ArgumentException(
+                $"A segment has 64 KiB to 1 GiB, in steps of 4 KiB; {SegmentBytes} bytes were asked for.",
+                paramName: null
+            );
         }
 
         if (CacheBytes is < 64 << 10 or > 1 << 30)
         {
-            throw new ArgumentException($"The cache has 64 KiB to 1 GiB; {CacheBytes} bytes were asked for.", paramName: null);
+            throw new ArgumentException(
+                $"The cache has 64 KiB to 1 GiB; {CacheBytes} bytes were asked for.",
+                paramName: null
+            );
         }
     }
 }

@@ -12,8 +12,14 @@ internal sealed class LogRecovery
     private readonly RecoveredGroups _groups;
 
     internal LogRecovery(
-        IDisk disk, string directory, LogOptions options, ulong salt, Func<GroupId, GroupLog> groupOf,
-        Action<GroupId> forget, DiskAccess access = DiskAccess.ReadWrite)
+        IDisk disk,
+        string directory,
+        LogOptions options,
+        ulong salt,
+        Func<GroupId, GroupLog> groupOf,
+        Action<GroupId> forget,
+        DiskAccess access = DiskAccess.ReadWrite
+    )
     {
         _files = new SegmentFiles(disk, directory, options, salt, access);
         _end = new LogEnd(_files);
@@ -61,9 +67,14 @@ internal sealed class LogRecovery
         Sort(files, number => named.ContainsKey(number) || end.Contains(number));
 
         // Report only needed segments. A mismatched header is normal in a spare whose rename was undone by a crash.
-        Notes.AddRange(Needed.Where(segment => _files.IsHeaderDamaged(segment.Number)).Select(static segment =>
-            $"The header of segment {Segment.NameOf(segment.Number)} is damaged; its records are judged by the number "
-            + "in its name."));
+        Notes.AddRange(
+            Needed
+                .Where(segment => _files.IsHeaderDamaged(segment.Number))
+                .Select(static segment =>
+                    $"The header of segment {Segment.NameOf(segment.Number)} is damaged; its records are judged by the number "
+                    + "in its name."
+                )
+        );
         Scan.ReadEnd(Needed.FindAll(segment => end.Contains(segment.Number)));
         foreach ((ulong number, _, IDiskFile file) in Needed.Where(segment => segment.Number != newest))
         {

@@ -79,8 +79,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
 
             // If this segment continues the previous one, nothing before it is missing: the previous segment supplied
             // that state.
-            bool isBegun = first == SegmentHeader.Size && header.Kind == RecordKind.Segments
-                && (i == 0 || Continues(header));
+            bool isBegun =
+                first == SegmentHeader.Size && header.Kind == RecordKind.Segments && (i == 0 || Continues(header));
             if (isRead && (i == 0 || header.Sequence > Sequence))
             {
                 (Sequence, Check) = (header.Sequence - 1, header.Previous);
@@ -93,7 +93,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
                 // affected.
                 ReportDamage(
                     Math.Max(header.Batch, limit?.Batch ?? Batch + 1),
-                    $"The first batch of segment {Segment.NameOf(number)} is damaged.");
+                    $"The first batch of segment {Segment.NameOf(number)} is damaged."
+                );
                 _isPartial = true;
             }
 
@@ -137,7 +138,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
     {
         ReportDamage(
             ulong.MaxValue,
-            $"Segment {Segment.NameOf(segment)} was the newest, and it is missing or can't be read from its start.");
+            $"Segment {Segment.NameOf(segment)} was the newest, and it is missing or can't be read from its start."
+        );
         IsEndUnknown = true;
     }
 
@@ -167,7 +169,7 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
     private void TakeEntries(ulong lastSequence)
     {
         _entries.Remove(Image.Number);
-        for (long at = SegmentHeader.Size; ;)
+        for (long at = SegmentHeader.Size; ; )
         {
             if (!Image.TryRead(at, out RecordHeader header))
             {
@@ -183,8 +185,12 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
                 CountEntry();
             }
 
-            if (header.IsEntry && header.Sequence <= lastSequence && groups.Find(header.Group) is { } group
-                && (Image.IsBodyIntact(at, header) || Planted.BodyNotChecked))
+            if (
+                header.IsEntry
+                && header.Sequence <= lastSequence
+                && groups.Find(header.Group) is { } group
+                && (Image.IsBodyIntact(at, header) || Planted.BodyNotChecked)
+            )
             {
                 group.Offer(header, Image.Number, at, Image.Body(at, header));
             }
@@ -201,8 +207,11 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
             if (!Image.TryRead(at, out RecordHeader header) || !Continues(header))
             {
                 long next = Image.Find(at, Sequence + 1);
-                if (next < 0 || !Image.TryRead(next, out header)
-                    || (limit is { } nextSegment && header.Sequence >= nextSegment.Sequence))
+                if (
+                    next < 0
+                    || !Image.TryRead(next, out header)
+                    || (limit is { } nextSegment && header.Sequence >= nextSegment.Sequence)
+                )
                 {
                     break;
                 }
@@ -236,7 +245,9 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
         if (isLast && MayContinueUnread(at))
         {
             ReportDamage(
-                Batch + 1, $"Segment {SegmentName} can't be read at or behind {at}, where the log seems to end.");
+                Batch + 1,
+                $"Segment {SegmentName} can't be read at or behind {at}, where the log seems to end."
+            );
             ApplyPending();
             IsEndUnknown = true;
             return;
@@ -250,12 +261,12 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
     private bool MayContinueUnread(long at)
     {
         long mark = (at + SegmentHeader.Size - 1) / SegmentHeader.Size * SegmentHeader.Size;
-        return _pending.Count > 0 ? Image.IsUnreadable(_nextBatchAt, Image.Length)
+        return _pending.Count > 0
+            ? Image.IsUnreadable(_nextBatchAt, Image.Length)
             : Image.IsUnreadable(at, at + RecordHeader.Size) || Image.IsUnreadable(mark, mark + RecordHeader.Size);
     }
 
-    private bool Continues(in RecordHeader header) =>
-        header.Sequence == Sequence + 1 && header.Previous == Check;
+    private bool Continues(in RecordHeader header) => header.Sequence == Sequence + 1 && header.Previous == Check;
 
     // Skips missing records up to the next readable one. Returns false if the gap is a torn write at the log's end.
     private bool TrySkip(in RecordHeader header, long at, long next, bool isLast)
@@ -270,7 +281,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
         ReportDamage(
             header.Batch,
             $"Segment {SegmentName} is damaged at {at}: {next - at} bytes up to {next} can't be read as records; "
-            + $"{header.Sequence - Sequence - 1} are missing.");
+                + $"{header.Sequence - Sequence - 1} are missing."
+        );
         ApplyPending();
         _isPartial = true;
         (Sequence, Check) = (header.Sequence - 1, header.Previous);
@@ -296,7 +308,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
             ReportDamage(
                 last.Batch,
                 $"Batch {last.Batch} in segment {SegmentName} has {_pending.Count} records where it counts "
-                + $"{last.Index}.");
+                    + $"{last.Index}."
+            );
         }
 
         ApplyPending();
@@ -314,7 +327,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
         {
             ReportDamage(
                 bound.Batch - 1,
-                $"Segment {SegmentName} ends early: {bound.Sequence - Sequence - 1} records are missing.");
+                $"Segment {SegmentName} ends early: {bound.Sequence - Sequence - 1} records are missing."
+            );
             ApplyPending();
             (_isPartial, Sequence) = (false, bound.Sequence - 1);
         }
@@ -322,7 +336,9 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
         {
             ulong batch = _pending[0].Header.Batch;
             ReportDamage(
-                batch, $"Batch {batch} in segment {SegmentName} has no end, and a later one has landed elsewhere.");
+                batch,
+                $"Batch {batch} in segment {SegmentName} has no end, and a later one has landed elsewhere."
+            );
             ApplyPending();
             IsEndUnknown = true;
         }
@@ -331,7 +347,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
             // For example, the disk lost the write. Only the start of a later batch shows that this one existed.
             ReportDamage(
                 Batch + 1,
-                $"Batch {Batch + 1} is missing where segment {SegmentName} seems to end: a later one was begun.");
+                $"Batch {Batch + 1} is missing where segment {SegmentName} seems to end: a later one was begun."
+            );
             IsEndUnknown = true;
         }
         else if (_pending.Count > 0 && isLast)
@@ -349,7 +366,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
     {
         notes.Add(
             $"The last batch ({batch}) in segment {SegmentName} was cut short by a crash and never acknowledged: "
-            + $"{Math.Max(_pending.Count, 1)} records dropped.");
+                + $"{Math.Max(_pending.Count, 1)} records dropped."
+        );
         if (_pending.Count > 0)
         {
             (Sequence, Check) = _beforeBatch;
@@ -385,7 +403,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
         {
             ReportMissing(
                 $"Segment {SegmentName} is damaged at {at + RecordHeader.Size}: the body of {header} isn't what was "
-                + "written.");
+                    + "written."
+            );
         }
 
         ReadOnlySpan<byte> body = Image.Body(at, header);
@@ -394,7 +413,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
         {
             case RecordKind.Command or RecordKind.NoOp or RecordKind.Membership:
                 CountEntry();
-                groups.Of(header.Group, before)
+                groups
+                    .Of(header.Group, before)
                     .Append(header, Image.Number, at, body, isBodyIntact || Planted.BodyNotChecked);
                 break;
             case RecordKind.Truncate:
@@ -417,7 +437,9 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
                 break;
             case RecordKind.End:
                 ReportDamage(
-                    header.Batch, $"What batch {header.Batch} did to its groups is told by the next batch only.");
+                    header.Batch,
+                    $"What batch {header.Batch} did to its groups is told by the next batch only."
+                );
                 break;
             default:
                 break;

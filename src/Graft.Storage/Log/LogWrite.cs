@@ -91,19 +91,35 @@ public sealed class LogWrite
 
     // The compaction index, if the write does nothing but compact the log.
     internal LogIndex? CompactsThrough =>
-        Start is { } start && !IsReset && !IsRemoval && !ForgetsLoss && Count == 0 && (HardState, TruncateAfter, Lost) is (null, null, null)
-            ? start.At.Index : null;
+        Start is { } start
+        && !IsReset
+        && !IsRemoval
+        && !ForgetsLoss
+        && Count == 0
+        && (HardState, TruncateAfter, Lost) is (null, null, null)
+            ? start.At.Index
+            : null;
 
     // The write leaves entries up to this index unchanged, and requires them to be present.
     internal LogIndex LeavesThrough =>
-        Start is not null || IsRemoval ? LogIndex.Zero
+        Start is not null || IsRemoval
+            ? LogIndex.Zero
             : TruncateAfter ?? (Count > 0 ? _entries[0].Id.Index.Previous : new LogIndex(ulong.MaxValue));
 
     /// <summary>Resets this instance for a new write.</summary>
     public void Begin(GroupId group)
     {
         Array.Clear(_entries, 0, Count);
-        (Group, HardState, Start, IsReset, TruncateAfter, IsRemoval, ForgetsLoss, Lost) = (group, null, null, false, null, false, false, null);
+        (Group, HardState, Start, IsReset, TruncateAfter, IsRemoval, ForgetsLoss, Lost) = (
+            group,
+            null,
+            null,
+            false,
+            null,
+            false,
+            false,
+            null
+        );
         ReplacesRefused = false;
         (Count, Batch, IsVerified, IsBegun, Staged) = (0, 0, false, false, 0);
     }
@@ -155,7 +171,10 @@ public sealed class LogWrite
 
         if (order.HasEntries ? next != order.Last.Index.Next : runs.Length > 0)
         {
-            throw new ArgumentException($"{group}: the runs end before {next}, and {order} does at {order.Last}.", nameof(runs));
+            throw new ArgumentException(
+                $"{group}: the runs end before {next}, and {order} does at {order.Last}.",
+                nameof(runs)
+            );
         }
     }
 

@@ -33,8 +33,12 @@ internal struct RecordHeader
     /// </remarks>
     internal readonly bool IsInRange =>
         Kind is >= RecordKind.Command and <= RecordKind.Runs
-        && Sequence is > 0 and < NumberLimit && Batch is > 0 and < NumberLimit && Index < NumberLimit && Term < NumberLimit
-        && (!IsEntry || Index > 0) && (Kind != RecordKind.End || Term < uint.MaxValue);
+        && Sequence is > 0 and < NumberLimit
+        && Batch is > 0 and < NumberLimit
+        && Index < NumberLimit
+        && Term < NumberLimit
+        && (!IsEntry || Index > 0)
+        && (Kind != RecordKind.End || Term < uint.MaxValue);
 
     /// <summary>The size of the record in bytes, including padding.</summary>
     internal readonly long Extent => ExtentOf(Length);
@@ -51,7 +55,8 @@ internal struct RecordHeader
     /// A CRC is affine, so seeding it with the salt and XORing the salt afterwards both change the check of 60 bytes by
     /// a constant. XOR is thus equally strong, costs nothing, and lets a tool derive the salt from a known record.
     /// </remarks>
-    internal static uint CheckOf(ReadOnlySpan<byte> bytes, ulong salt) => Crc32C.Of(bytes[4..Size]) ^ (uint)(salt & uint.MaxValue);
+    internal static uint CheckOf(ReadOnlySpan<byte> bytes, ulong salt) =>
+        Crc32C.Of(bytes[4..Size]) ^ (uint)(salt & uint.MaxValue);
 
     /// <summary>Returns bits 32 to 47 of the salt, which records store in addition to the check.</summary>
     internal static ushort TagOf(ulong salt) => (ushort)((salt >> 32) & ushort.MaxValue);
@@ -60,27 +65,29 @@ internal struct RecordHeader
     /// Derives the 48 salt bits that a record was written with. Meaningless unless the bytes are a record.
     /// </summary>
     internal static ulong SaltOf(ReadOnlySpan<byte> bytes) =>
-        ((ulong)BinaryPrimitives.ReadUInt16LittleEndian(bytes[62..]) << 32) | (BinaryPrimitives.ReadUInt32LittleEndian(bytes) ^ CheckOf(bytes, salt: 0));
+        ((ulong)BinaryPrimitives.ReadUInt16LittleEndian(bytes[62..]) << 32)
+        | (BinaryPrimitives.ReadUInt32LittleEndian(bytes) ^ CheckOf(bytes, salt: 0));
 
     private static bool IsOf(ReadOnlySpan<byte> bytes, ulong salt) =>
         BinaryPrimitives.ReadUInt16LittleEndian(bytes[62..]) == TagOf(salt)
         && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == CheckOf(bytes, salt);
 
-    internal static RecordHeader Read(ReadOnlySpan<byte> bytes) => new()
-    {
-        Check = BinaryPrimitives.ReadUInt32LittleEndian(bytes),
-        Previous = BinaryPrimitives.ReadUInt32LittleEndian(bytes[4..]),
-        Sequence = BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]),
-        Batch = BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]),
-        Group = BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]),
-        Index = BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]),
-        Term = BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]),
-        Length = BinaryPrimitives.ReadUInt32LittleEndian(bytes[48..]),
-        BodyChecksum = BinaryPrimitives.ReadUInt32LittleEndian(bytes[52..]),
-        Segment = BinaryPrimitives.ReadUInt32LittleEndian(bytes[56..]),
-        Kind = (RecordKind)bytes[60],
-        Flags = (RecordFlags)bytes[61],
-    };
+    internal static RecordHeader Read(ReadOnlySpan<byte> bytes) =>
+        new()
+        {
+            Check = BinaryPrimitives.ReadUInt32LittleEndian(bytes),
+            Previous = BinaryPrimitives.ReadUInt32LittleEndian(bytes[4..]),
+            Sequence = BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]),
+            Batch = BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]),
+            Group = BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]),
+            Index = BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]),
+            Term = BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]),
+            Length = BinaryPrimitives.ReadUInt32LittleEndian(bytes[48..]),
+            BodyChecksum = BinaryPrimitives.ReadUInt32LittleEndian(bytes[52..]),
+            Segment = BinaryPrimitives.ReadUInt32LittleEndian(bytes[56..]),
+            Kind = (RecordKind)bytes[60],
+            Flags = (RecordFlags)bytes[61],
+        };
 
     /// <summary>Writes the header and computes its check.</summary>
     internal void Write(Span<byte> bytes, ulong salt)

@@ -16,7 +16,8 @@ public sealed record RecoveredGroup(
     LogStart Start,
     ImmutableArray<TermRun> Log,
     ImmutableArray<(LogIndex Index, ReadOnlyMemory<byte> Membership)> Memberships,
-    LostEntries? Lost)
+    LostEntries? Lost
+)
 {
     /// <summary>The approximate sizes of the group's entries.</summary>
     public ImmutableArray<SizedRun> Sizes { get; init; } = [];

@@ -57,8 +57,15 @@ internal sealed class Segment(ulong number, string path, IDiskFile file, long si
     internal static bool TryParse(string name, out ulong number)
     {
         number = 0;
-        return name.Length == 20 && name.EndsWith(".log", StringComparison.Ordinal)
-            && ulong.TryParse(name.AsSpan(0, 16), System.Globalization.NumberStyles.AllowHexSpecifier, System.Globalization.CultureInfo.InvariantCulture, out number)
-            && NameOf(number) == name && number is > 0 and < RecordHeader.NumberLimit;
+        return name.Length == 20
+            && name.EndsWith(".log", StringComparison.Ordinal)
+            && ulong.TryParse(
+                name.AsSpan(0, 16),
+                System.Globalization.NumberStyles.AllowHexSpecifier,
+                System.Globalization.CultureInfo.InvariantCulture,
+                out number
+            )
+            && NameOf(number) == name
+            && number is > 0 and < RecordHeader.NumberLimit;
     }
 }

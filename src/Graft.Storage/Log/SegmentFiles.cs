@@ -87,14 +87,16 @@ internal sealed class SegmentFiles(IDisk disk, string directory, LogOptions opti
         {
             throw new StorageRefusedException(
                 $"Segment {name} was written in format {header.Version}; this program knows formats up to "
-                + $"{SegmentHeader.CurrentVersion}. Start it with a newer program.");
+                    + $"{SegmentHeader.CurrentVersion}. Start it with a newer program."
+            );
         }
 
         if (header.Cluster != options.Cluster || header.Node != options.Node)
         {
             throw new StorageRefusedException(
                 $"Segment {name} belongs to node {header.Node} of cluster {header.Cluster}; this is node "
-                + $"{options.Node} of cluster {options.Cluster}. Check the directory that was given.");
+                    + $"{options.Node} of cluster {options.Cluster}. Check the directory that was given."
+            );
         }
     }
 }

@@ -4,7 +4,13 @@ using Graft.Consensus;
 namespace Graft.Storage;
 
 /// <summary>The first block of a segment (docs/internals/storage-format.md, 2.1).</summary>
-internal readonly record struct SegmentHeader(ushort Version, ClusterId Cluster, NodeId Node, ulong Number, long FileSize)
+internal readonly record struct SegmentHeader(
+    ushort Version,
+    ClusterId Cluster,
+    NodeId Node,
+    ulong Number,
+    long FileSize
+)
 {
     internal const ushort CurrentVersion = 1;
 
@@ -20,8 +26,11 @@ internal readonly record struct SegmentHeader(ushort Version, ClusterId Cluster,
     internal static bool TryRead(ReadOnlySpan<byte> bytes, out SegmentHeader header)
     {
         header = default;
-        if (bytes.Length < Used || !bytes[..8].SequenceEqual(Magic)
-            || BinaryPrimitives.ReadUInt32LittleEndian(bytes[60..]) != Crc32C.Of(bytes[..60]))
+        if (
+            bytes.Length < Used
+            || !bytes[..8].SequenceEqual(Magic)
+            || BinaryPrimitives.ReadUInt32LittleEndian(bytes[60..]) != Crc32C.Of(bytes[..60])
+        )
         {
             return false;
         }
@@ -31,7 +40,8 @@ internal readonly record struct SegmentHeader(ushort Version, ClusterId Cluster,
             new ClusterId(BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..])),
             new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..])),
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]),
-            (long)Math.Min(BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]), long.MaxValue));
+            (long)Math.Min(BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]), long.MaxValue)
+        );
         return true;
     }
 

@@ -45,7 +45,10 @@ internal sealed class SegmentImage(ulong salt)
         Span<byte> bytes = stackalloc byte[RecordHeader.Size];
         try
         {
-            if (!file.TryReadFully(bytes, SegmentHeader.Size) || !RecordHeader.IsValid(bytes, (uint)(number & uint.MaxValue), salt))
+            if (
+                !file.TryReadFully(bytes, SegmentHeader.Size)
+                || !RecordHeader.IsValid(bytes, (uint)(number & uint.MaxValue), salt)
+            )
             {
                 return false;
             }
@@ -63,7 +66,10 @@ internal sealed class SegmentImage(ulong salt)
     internal bool TryRead(long at, out RecordHeader header)
     {
         header = default;
-        if (at + RecordHeader.Size > Length || !RecordHeader.IsValid(_bytes.AsSpan((int)at), (uint)(Number & uint.MaxValue), salt))
+        if (
+            at + RecordHeader.Size > Length
+            || !RecordHeader.IsValid(_bytes.AsSpan((int)at), (uint)(Number & uint.MaxValue), salt)
+        )
         {
             return false;
         }
@@ -72,7 +78,8 @@ internal sealed class SegmentImage(ulong salt)
         return header.IsInRange && at + header.Extent <= Length;
     }
 
-    internal ReadOnlySpan<byte> Body(long at, in RecordHeader header) => _bytes.AsSpan((int)at + RecordHeader.Size, (int)header.Length);
+    internal ReadOnlySpan<byte> Body(long at, in RecordHeader header) =>
+        _bytes.AsSpan((int)at + RecordHeader.Size, (int)header.Length);
 
     /// <summary>Whether any bytes in the range were unreadable.</summary>
     internal bool IsUnreadable(long from, long to) => _unreadable.Exists(range => range.From < to && from < range.To);
@@ -101,7 +108,11 @@ internal sealed class SegmentImage(ulong salt)
         for (long at = (from + 7) & ~7L; at + RecordHeader.Size <= Length; at += 8)
         {
             // Compare the segment number first, which cheaply rules out nearly all offsets.
-            if (BitConverter.ToUInt32(_bytes, (int)at + 56) == segment && TryRead(at, out RecordHeader header) && header.Sequence >= sequence)
+            if (
+                BitConverter.ToUInt32(_bytes, (int)at + 56) == segment
+                && TryRead(at, out RecordHeader header)
+                && header.Sequence >= sequence
+            )
             {
                 return at;
             }

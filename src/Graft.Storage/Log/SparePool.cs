@@ -36,8 +36,16 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
     internal ulong Adopt(string name)
     {
         string path = $"{directory}/{name}";
-        if (ulong.TryParse(name.AsSpan(Prefix.Length), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number)
-            && number >= _nextName && number < RecordHeader.NumberLimit)
+        if (
+            ulong.TryParse(
+                name.AsSpan(Prefix.Length),
+                NumberStyles.AllowHexSpecifier,
+                CultureInfo.InvariantCulture,
+                out ulong number
+            )
+            && number >= _nextName
+            && number < RecordHeader.NumberLimit
+        )
         {
             _nextName = number + 1;
         }
@@ -61,7 +69,11 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
         Span<byte> block = stackalloc byte[64];
         try
         {
-            if (file.TryReadFully(block, 0) && SegmentHeader.TryRead(block, out SegmentHeader header) && header.Number < RecordHeader.NumberLimit)
+            if (
+                file.TryReadFully(block, 0)
+                && SegmentHeader.TryRead(block, out SegmentHeader header)
+                && header.Number < RecordHeader.NumberLimit
+            )
             {
                 number = header.Number;
             }

@@ -10,7 +10,13 @@ namespace Graft.Storage;
 /// <param name="IsHeaderOnly">
 /// Whether the entry is stored without its payload, as on a witness. The checksum is still that of the full entry.
 /// </param>
-public readonly record struct StoredEntry(EntryId Id, EntryKind Kind, ReadOnlyMemory<byte> Payload, uint Checksum, bool IsHeaderOnly = false)
+public readonly record struct StoredEntry(
+    EntryId Id,
+    EntryKind Kind,
+    ReadOnlyMemory<byte> Payload,
+    uint Checksum,
+    bool IsHeaderOnly = false
+)
 {
     /// <summary>
     /// Creates a new entry and computes its checksum. For an entry received from elsewhere, keep its original checksum

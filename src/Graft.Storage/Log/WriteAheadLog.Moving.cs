@@ -21,7 +21,7 @@ public sealed partial class WriteAheadLog
         {
             while (FindRun(group, segment.Number) is { } run)
             {
-                for (ulong index = run.First; index <= run.Last;)
+                for (ulong index = run.First; index <= run.Last; )
                 {
                     switch (MoveEntry(group, segment, new LogIndex(index), isWhole))
                     {
@@ -66,14 +66,22 @@ public sealed partial class WriteAheadLog
         Found found = ReadOne(group.Id, index, _moving);
         if (found != Found.Entry)
         {
-            throw new DiskException(DiskError.Failed, "read", from.Path, $"entry {index} of {group.Id} was there when the log was opened and isn't now");
+            throw new DiskException(
+                DiskError.Failed,
+                "read",
+                from.Path,
+                $"entry {index} of {group.Id} was there when the log was opened and isn't now"
+            );
         }
 
         lock (_gate)
         {
             StoredEntry entry = _moving.Entries[0];
             long extent = RecordHeader.ExtentOf(entry.Payload.Length);
-            StageOutcome room = isWhole || HasReserveToMove(from, extent) ? EnsureSpace(extent, isEssential: true) : StageOutcome.NoSpace;
+            StageOutcome room =
+                isWhole || HasReserveToMove(from, extent)
+                    ? EnsureSpace(extent, isEssential: true)
+                    : StageOutcome.NoSpace;
             if (room == StageOutcome.Staged)
             {
                 Touch(group);

@@ -70,8 +70,12 @@ public sealed partial class WriteAheadLog
             long offset;
             lock (_gate)
             {
-                if (!_groups.TryGetValue(group, out GroupLog? log) || index <= log.Start.At.Index || index > log.Last.Index
-                    || !log.Index.TryFind(index.Value, out ulong number, out offset))
+                if (
+                    !_groups.TryGetValue(group, out GroupLog? log)
+                    || index <= log.Start.At.Index
+                    || index > log.Last.Index
+                    || !log.Index.TryFind(index.Value, out ulong number, out offset)
+                )
                 {
                     return Found.Nothing;
                 }
@@ -138,27 +142,48 @@ public sealed partial class WriteAheadLog
         return false;
     }
 
-    private bool TryReadDisk(Segment segment, long offset, GroupId group, LogIndex index, EntryBuffer into, out Found found)
+    private bool TryReadDisk(
+        Segment segment,
+        long offset,
+        GroupId group,
+        LogIndex index,
+        EntryBuffer into,
+        out Found found
+    )
     {
         found = Found.Damage;
         try
         {
-            if (!TryFetch(segment, offset, RecordHeader.Size, into)
-                || !RecordHeader.IsValid(InWindow(into, offset, RecordHeader.Size), (uint)(segment.Number & uint.MaxValue), _salt))
+            if (
+                !TryFetch(segment, offset, RecordHeader.Size, into)
+                || !RecordHeader.IsValid(
+                    InWindow(into, offset, RecordHeader.Size),
+                    (uint)(segment.Number & uint.MaxValue),
+                    _salt
+                )
+            )
             {
                 return false;
             }
 
             RecordHeader header = RecordHeader.Read(InWindow(into, offset, RecordHeader.Size));
-            if (!header.IsEntry || header.Group != group.Value || header.Index != index.Value
-                || !TryFetch(segment, offset, RecordHeader.Size + (int)header.Length, into))
+            if (
+                !header.IsEntry
+                || header.Group != group.Value
+                || header.Index != index.Value
+                || !TryFetch(segment, offset, RecordHeader.Size + (int)header.Length, into)
+            )
             {
                 return false;
             }
 
-            ReadOnlySpan<byte> body = InWindow(into, offset, RecordHeader.Size + (int)header.Length)[RecordHeader.Size..];
-            if ((header.Flags & RecordFlags.HeadersOnly) == 0
-                && EntryChecksum.Of(header.Index, header.Term, (byte)header.Kind, body) != header.BodyChecksum)
+            ReadOnlySpan<byte> body = InWindow(into, offset, RecordHeader.Size + (int)header.Length)[
+                RecordHeader.Size..
+            ];
+            if (
+                (header.Flags & RecordFlags.HeadersOnly) == 0
+                && EntryChecksum.Of(header.Index, header.Term, (byte)header.Kind, body) != header.BodyChecksum
+            )
             {
                 return false;
             }
@@ -192,7 +217,11 @@ public sealed partial class WriteAheadLog
             return false;
         }
 
-        if (into.WindowSegment == segment.Number && offset >= into.WindowAt && offset + length <= into.WindowAt + into.WindowLength)
+        if (
+            into.WindowSegment == segment.Number
+            && offset >= into.WindowAt
+            && offset + length <= into.WindowAt + into.WindowLength
+        )
         {
             return true;
         }

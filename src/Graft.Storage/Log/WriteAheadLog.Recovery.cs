@@ -74,7 +74,13 @@ public sealed partial class WriteAheadLog
     {
         lock (_gate)
         {
-            if (_missing is null || _active is null || HasStaged || !TryRoll(isEssential: false) || EnsureSpace(0, isEssential: true) != StageOutcome.Staged)
+            if (
+                _missing is null
+                || _active is null
+                || HasStaged
+                || !TryRoll(isEssential: false)
+                || EnsureSpace(0, isEssential: true) != StageOutcome.Staged
+            )
             {
                 return false;
             }
@@ -140,8 +146,12 @@ public sealed partial class WriteAheadLog
             return;
         }
 
-        if (tail is { HasBadSectors: false } && (scan.IsClean || Planted.TailNotCopied)
-            && !scan.IsDamaged && lost.Count == 0)
+        if (
+            tail is { HasBadSectors: false }
+            && (scan.IsClean || Planted.TailNotCopied)
+            && !scan.IsDamaged
+            && lost.Count == 0
+        )
         {
             (_active, _position) = (tail, scan.Position);
             TakeBlock(0);
@@ -161,12 +171,15 @@ public sealed partial class WriteAheadLog
     {
         foreach ((ulong number, string path, IDiskFile file) in recovery.Needed)
         {
-            _segments.Add(number, new Segment(number, path, file, file.Length)
-            {
-                LastSequence = recovery.Scan.LastSequenceOf(number),
-                HasBadSectors = recovery.HasBadSectors(number),
-                EntryBytes = file.Length,
-            });
+            _segments.Add(
+                number,
+                new Segment(number, path, file, file.Length)
+                {
+                    LastSequence = recovery.Scan.LastSequenceOf(number),
+                    HasBadSectors = recovery.HasBadSectors(number),
+                    EntryBytes = file.Length,
+                }
+            );
         }
 
         foreach (string name in names.Where(SparePool.IsSpare))
@@ -236,7 +249,16 @@ public sealed partial class WriteAheadLog
                 foreach (GroupLog group in unbuilt.Lost)
                 {
                     Touch(group);
-                    StageRecord(new RecordHeader { Kind = RecordKind.Truncate, Group = group.Id.Value, Index = group.Last.Index.Value }, default, checksum: null);
+                    StageRecord(
+                        new RecordHeader
+                        {
+                            Kind = RecordKind.Truncate,
+                            Group = group.Id.Value,
+                            Index = group.Last.Index.Value,
+                        },
+                        default,
+                        checksum: null
+                    );
                 }
             }
         }

@@ -57,7 +57,10 @@ public sealed partial class WriteAheadLog
         lock (_gate)
         {
             bool isFull = _spares is { IsFull: true, Count: <= ReserveSpares };
-            Volatile.Write(ref _isShortOfRoom, !IsProven || IsOnReserve || (isFull && !FitsSegment(_options.SegmentBytes / 4)));
+            Volatile.Write(
+                ref _isShortOfRoom,
+                !IsProven || IsOnReserve || (isFull && !FitsSegment(_options.SegmentBytes / 4))
+            );
         }
     }
 

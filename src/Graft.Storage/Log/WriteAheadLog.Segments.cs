@@ -97,7 +97,16 @@ public sealed partial class WriteAheadLog
         MarkMissingGroups();
         ulong number = _lastSegment + 1;
         string path = $"{Directory}/{Segment.NameOf(number)}";
-        IDiskFile file = _spares.Take(new SegmentHeader(SegmentHeader.CurrentVersion, _options.Cluster, _options.Node, number, _options.SegmentBytes), path);
+        IDiskFile file = _spares.Take(
+            new SegmentHeader(
+                SegmentHeader.CurrentVersion,
+                _options.Cluster,
+                _options.Node,
+                number,
+                _options.SegmentBytes
+            ),
+            path
+        );
         _lastSegment = number;
         Segment? before = _active;
         _active = new Segment(number, path, file, _options.SegmentBytes);
@@ -131,14 +140,17 @@ public sealed partial class WriteAheadLog
         if (_spares.IsFull)
         {
             // Retire empty segments now. Normally the next batch does, but on a full disk there may never be one.
-            Segment? free = FindOld(static segment => segment.LiveEntries == 0) ?? (IsOnLastReserve ? FindOld(CanBeMoved) : null);
+            Segment? free = FindOld(static segment => segment.LiveEntries == 0)
+                ?? (IsOnLastReserve ? FindOld(CanBeMoved) : null);
             if (free is not null)
             {
                 return free;
             }
         }
 
-        return IsOnReserve || IsMostlyDead() ? FindOld(static segment => HasLittleLeft(segment.LiveEntries, segment.Entries)) : null;
+        return IsOnReserve || IsMostlyDead()
+            ? FindOld(static segment => HasLittleLeft(segment.LiveEntries, segment.Entries))
+            : null;
     }
 
     private Segment? FindOld(Func<Segment, bool> isWanted)
@@ -182,7 +194,10 @@ public sealed partial class WriteAheadLog
         long extent = RecordHeader.ExtentOf(_segments.Count * (long)NamedSegmentSize);
         foreach (GroupLog group in _groups.Values)
         {
-            extent += group.Start.At == EntryId.Zero ? 0 : RecordHeader.ExtentOf(sizeof(ulong) + group.Start.Membership.Length);
+            extent +=
+                group.Start.At == EntryId.Zero
+                    ? 0
+                    : RecordHeader.ExtentOf(sizeof(ulong) + group.Start.Membership.Length);
             extent += RecordHeader.ExtentOf((group.Terms.Count + group.Index.Segments.Length) * (long)EntryRun.Size);
         }
 
@@ -209,7 +224,13 @@ public sealed partial class WriteAheadLog
         }
 
         RecordFlags flags = _lacksGroups ? RecordFlags.LacksGroups : RecordFlags.None;
-        var header = new RecordHeader { Kind = RecordKind.Segments, Flags = flags, Index = before, Length = (uint)length };
+        var header = new RecordHeader
+        {
+            Kind = RecordKind.Segments,
+            Flags = flags,
+            Index = before,
+            Length = (uint)length,
+        };
         header.BodyChecksum = EntryChecksum.Of(header.Index, header.Term, (byte)header.Kind, body[..length]);
         FinishRecord(ref header, length);
         foreach (GroupLog group in _groups.Values)
@@ -230,7 +251,13 @@ public sealed partial class WriteAheadLog
         int length = EntryRun.Write(group, body);
         if (length > 0)
         {
-            var header = new RecordHeader { Kind = RecordKind.Runs, Group = group.Id.Value, Index = group.Born, Length = (uint)length };
+            var header = new RecordHeader
+            {
+                Kind = RecordKind.Runs,
+                Group = group.Id.Value,
+                Index = group.Born,
+                Length = (uint)length,
+            };
             header.BodyChecksum = EntryChecksum.Of(header.Index, header.Term, (byte)header.Kind, body[..length]);
             FinishRecord(ref header, length);
         }

@@ -200,7 +200,8 @@ public sealed partial class WriteAheadLog
     {
         // Use Find, so that a write rejected here or for lack of space doesn't create the group.
         (LogIndex last, LogIndex compacted) = Find(write.Group) is { } group
-            ? (group.Last.Index, group.Start.At.Index) : (LogIndex.Zero, LogIndex.Zero);
+            ? (group.Last.Index, group.Start.At.Index)
+            : (LogIndex.Zero, LogIndex.Zero);
         if (write.Start is { } start)
         {
             last = write.IsReset || start.At.Index > last ? start.At.Index : last;
@@ -211,7 +212,10 @@ public sealed partial class WriteAheadLog
             last = LogIndex.Min(last, after);
             if (after < (write.Start?.At.Index ?? compacted))
             {
-                throw new ArgumentException($"{write.Group} can't be truncated after {after}: it is compacted up to {write.Start?.At.Index ?? compacted}.", nameof(write));
+                throw new ArgumentException(
+                    $"{write.Group} can't be truncated after {after}: it is compacted up to {write.Start?.At.Index ?? compacted}.",
+                    nameof(write)
+                );
             }
         }
 
@@ -224,12 +228,18 @@ public sealed partial class WriteAheadLog
 
             if (entry.Payload.Length > _options.MaxPayloadBytes)
             {
-                throw new ArgumentException($"{entry} is larger than {_options.MaxPayloadBytes} bytes, the most that an entry of this log may have.", nameof(write));
+                throw new ArgumentException(
+                    $"{entry} is larger than {_options.MaxPayloadBytes} bytes, the most that an entry of this log may have.",
+                    nameof(write)
+                );
             }
 
             if (!write.IsVerified && !entry.IsIntact)
             {
-                throw new ArgumentException($"{entry} isn't what it was when it was born: its checksum is {entry.Checksum:x8}.", nameof(write));
+                throw new ArgumentException(
+                    $"{entry} isn't what it was when it was born: its checksum is {entry.Checksum:x8}.",
+                    nameof(write)
+                );
             }
 
             last = entry.Id.Index;
@@ -244,7 +254,9 @@ public sealed partial class WriteAheadLog
         }
 
         long extent = write.Start is { } start ? RecordHeader.ExtentOf(8 + start.Membership.Length) : 0;
-        return extent + (write.TruncateAfter is null ? 0 : RecordHeader.Size) + (write.IsRemoval ? RecordHeader.Size : 0)
+        return extent
+            + (write.TruncateAfter is null ? 0 : RecordHeader.Size)
+            + (write.IsRemoval ? RecordHeader.Size : 0)
             + (write.Count > 0 ? RecordHeader.ExtentOf(write.Entries[0].Payload.Length) : 0);
     }
 
@@ -266,7 +278,8 @@ public sealed partial class WriteAheadLog
             if (!FitsSegment(extent))
             {
                 throw new StorageRefusedException(
-                    $"What {_groups.Count} groups need at the start of a segment leaves no room for {extent} bytes in one of {_options.SegmentBytes}. Choose larger segments.");
+                    $"What {_groups.Count} groups need at the start of a segment leaves no room for {extent} bytes in one of {_options.SegmentBytes}. Choose larger segments."
+                );
             }
 
             if (!Fits(extent))
@@ -283,9 +296,11 @@ public sealed partial class WriteAheadLog
         return StageOutcome.Staged;
     }
 
-    private bool Fits(long extent) => FitsSegment(extent) && _block is { } block && block.Available >= extent + EndExtent();
+    private bool Fits(long extent) =>
+        FitsSegment(extent) && _block is { } block && block.Available >= extent + EndExtent();
 
-    private bool FitsSegment(long extent) => _active is { } active && active.Size - _position - StagedInSegment >= extent + EndExtent();
+    private bool FitsSegment(long extent) =>
+        _active is { } active && active.Size - _position - StagedInSegment >= extent + EndExtent();
 
     private long StagedInSegment => _isOpen ? StagedBytes : 0;
 
@@ -355,7 +370,16 @@ public sealed partial class WriteAheadLog
         {
             if (!Planted.TruncationNotRecorded)
             {
-                StageRecord(new RecordHeader { Kind = RecordKind.Truncate, Group = group.Id.Value, Index = after.Value }, default, checksum: null);
+                StageRecord(
+                    new RecordHeader
+                    {
+                        Kind = RecordKind.Truncate,
+                        Group = group.Id.Value,
+                        Index = after.Value,
+                    },
+                    default,
+                    checksum: null
+                );
             }
 
             Release(group, after, new LogIndex(ulong.MaxValue));

@@ -42,7 +42,13 @@ public sealed partial class WriteAheadLog : IDisposable
     private WriteAheadLog(IDisk disk, LogOptions options, IDisposable held)
     {
         (_disk, _options, _lock) = (disk, options, held);
-        _blocks = [new TailBlock(options.BlockBytes), new TailBlock(options.BlockBytes), new TailBlock(options.BlockBytes), new TailBlock(options.BlockBytes)];
+        _blocks =
+        [
+            new TailBlock(options.BlockBytes),
+            new TailBlock(options.BlockBytes),
+            new TailBlock(options.BlockBytes),
+            new TailBlock(options.BlockBytes),
+        ];
         _spares = new SparePool(disk, Directory, options.SegmentBytes);
     }
 

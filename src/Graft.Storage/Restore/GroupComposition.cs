@@ -30,7 +30,9 @@ internal sealed class GroupComposition
             // The log kind is made durable before a snapshot is fetched, so a snapshot without a log means that the log
             // was lost.
             _lost = new LostEntries(null);
-            notes.Add($"{id} has a snapshot at {snapshot.Last} and nothing in the log. What it voted and acknowledged is unknown.");
+            notes.Add(
+                $"{id} has a snapshot at {snapshot.Last} and nothing in the log. What it voted and acknowledged is unknown."
+            );
         }
     }
 
@@ -88,13 +90,17 @@ internal sealed class GroupComposition
 
         if (_snapshot is { Last.Index.Value: > 1 } stray)
         {
-            _notes.Add($"{_id} doesn't use the snapshot at {stray.Last}: its log doesn't say that it was ever one with entries.");
+            _notes.Add(
+                $"{_id} doesn't use the snapshot at {stray.Last}: its log doesn't say that it was ever one with entries."
+            );
             _snapshot = null;
         }
 
         if (Last.Index > new LogIndex(1))
         {
-            _notes.Add($"{_id} has entries up to {Last}, and what says whether they are whole is lost. It begins anew.");
+            _notes.Add(
+                $"{_id} has entries up to {Last}, and what says whether they are whole is lost. It begins anew."
+            );
             ResetTo(null);
             MarkLost();
         }
@@ -106,15 +112,22 @@ internal sealed class GroupComposition
         {
             _notes.Add(
                 $"The log of {_id} begins behind {_start}, and "
-                + (_snapshot is null ? "there is no valid snapshot of what lies before" : $"the newest valid snapshot ends at {_snapshot.Last}")
-                + $". Entries up to {_found.Last} are lost here, and come from the leader.");
+                    + (
+                        _snapshot is null
+                            ? "there is no valid snapshot of what lies before"
+                            : $"the newest valid snapshot ends at {_snapshot.Last}"
+                    )
+                    + $". Entries up to {_found.Last} are lost here, and come from the leader."
+            );
             ResetTo(_snapshot);
             MarkLost();
         }
         else if (_snapshot is { } newest && !Contains(newest.Last))
         {
             // We crashed between the two steps of an install. The conflicting entries were never committed.
-            _notes.Add($"The log of {_id}, {_start} to {Last}, doesn't hold the snapshot's last entry {newest.Last} and is put away for it.");
+            _notes.Add(
+                $"The log of {_id}, {_start} to {Last}, doesn't hold the snapshot's last entry {newest.Last} and is put away for it."
+            );
             ResetTo(newest);
         }
     }
@@ -143,7 +156,9 @@ internal sealed class GroupComposition
                 continue;
             }
 
-            _notes.Add($"The configuration of {_id} in entry {index} can't be used. {(isRead ? "It has no voters or is out of order." : error)}");
+            _notes.Add(
+                $"The configuration of {_id} in entry {index} can't be used. {(isRead ? "It has no voters or is out of order." : error)}"
+            );
             if (_snapshot is { } snapshot && index <= snapshot.Last.Index)
             {
                 // The snapshot supplies the configuration, so the entries after it can be kept.
@@ -233,7 +248,9 @@ internal sealed class GroupComposition
     {
         _runs.Clear();
         _start = snapshot?.Last ?? EntryId.Zero;
-        _membershipAtStart = snapshot is null ? (LogIndex.Zero, Membership.Empty) : (snapshot.MembershipIndex, snapshot.Membership);
+        _membershipAtStart = snapshot is null
+            ? (LogIndex.Zero, Membership.Empty)
+            : (snapshot.MembershipIndex, snapshot.Membership);
         _truncateAfter = null;
         _isReset = true;
     }
@@ -262,14 +279,18 @@ internal sealed class GroupComposition
         }
 
         EntryId highest = _found.Last;
-        _lost = _lost is { HighestAcknowledged: { } earlier } && earlier.IsAtLeastAsUpToDateAs(highest) ? _lost : new LostEntries(highest);
+        _lost =
+            _lost is { HighestAcknowledged: { } earlier } && earlier.IsAtLeastAsUpToDateAs(highest)
+                ? _lost
+                : new LostEntries(highest);
     }
 
     private LogWrite? FirstWrite()
     {
         // The commit index is only a hint, and never causes a write.
         bool isLossNew = _lost != _found.Lost;
-        bool isStateNew = _hardState with { Commit = LogIndex.Zero } != _found.HardState with { Commit = LogIndex.Zero };
+        bool isStateNew =
+            _hardState with { Commit = LogIndex.Zero } != _found.HardState with { Commit = LogIndex.Zero };
         if (!_isReset && !_isCompacted && _truncateAfter is null && !isLossNew && !isStateNew)
         {
             return null;

@@ -10,4 +10,10 @@ namespace Graft.Storage;
 /// <param name="ChunkBytes">The number of content bytes in every chunk but the last.</param>
 /// <param name="Chunks">The number of chunks.</param>
 public sealed record SnapshotDescription(
-    ClusterId Cluster, GroupId Group, Snapshot Snapshot, long ContentBytes, int ChunkBytes, long Chunks);
+    ClusterId Cluster,
+    GroupId Group,
+    Snapshot Snapshot,
+    long ContentBytes,
+    int ChunkBytes,
+    long Chunks
+);

@@ -3,7 +3,13 @@ namespace Graft.Storage;
 /// <summary>Thrown when a snapshot can't be written, received or read. The store remains usable.</summary>
 public sealed class SnapshotException : Exception
 {
-    internal SnapshotException(SnapshotError error, string file, string reason, SnapshotFault? fault = null, Exception? inner = null)
+    internal SnapshotException(
+        SnapshotError error,
+        string file,
+        string reason,
+        SnapshotFault? fault = null,
+        Exception? inner = null
+    )
         : base($"{file}: {reason}", inner)
     {
         Error = error;
@@ -25,7 +31,10 @@ public sealed class SnapshotException : Exception
         (SnapshotError error, string what) = fault.Validity switch
         {
             SnapshotValidity.OtherCluster => (SnapshotError.OtherCluster, "the snapshot is another cluster's"),
-            SnapshotValidity.UnknownFormat => (SnapshotError.UnknownFormat, "the snapshot has a format unknown to this program"),
+            SnapshotValidity.UnknownFormat => (
+                SnapshotError.UnknownFormat,
+                "the snapshot has a format unknown to this program"
+            ),
             _ => (SnapshotError.Damaged, "the snapshot is damaged"),
         };
         return new SnapshotException(error, file, $"{what}: {fault}.", fault);

@@ -3,7 +3,12 @@ using Graft.Consensus;
 namespace Graft.Storage;
 
 /// <summary>The values that an intact header must contain (S4). A null value matches anything.</summary>
-internal sealed record SnapshotExpectation(ClusterId? Cluster, GroupId? Group, EntryId? Last, Snapshot? Announced = null)
+internal sealed record SnapshotExpectation(
+    ClusterId? Cluster,
+    GroupId? Group,
+    EntryId? Last,
+    Snapshot? Announced = null
+)
 {
     public static SnapshotExpectation Anything { get; } = new(null, null, null);
 
@@ -12,7 +17,11 @@ internal sealed record SnapshotExpectation(ClusterId? Cluster, GroupId? Group, E
         if (Cluster is { } cluster && cluster != header.Cluster)
         {
             return new SnapshotFault(
-                SnapshotValidity.OtherCluster, SnapshotFormat.ClusterOffset, $"cluster {cluster}", $"cluster {header.Cluster}");
+                SnapshotValidity.OtherCluster,
+                SnapshotFormat.ClusterOffset,
+                $"cluster {cluster}",
+                $"cluster {header.Cluster}"
+            );
         }
 
         if (Group is { } group && group != header.Group)
@@ -35,7 +44,8 @@ internal sealed record SnapshotExpectation(ClusterId? Cluster, GroupId? Group, E
             return Damaged(
                 SnapshotFormat.MembershipIndexOffset,
                 $"a configuration of index {Announced.MembershipIndex}",
-                $"one of index {header.Snapshot.MembershipIndex}");
+                $"one of index {header.Snapshot.MembershipIndex}"
+            );
         }
 
         return Announced.Membership.Equals(header.Snapshot.Membership)
@@ -43,7 +53,8 @@ internal sealed record SnapshotExpectation(ClusterId? Cluster, GroupId? Group, E
             : Damaged(
                 SnapshotFormat.MembershipOffset,
                 $"the configuration {Announced.Membership}",
-                $"the configuration {header.Snapshot.Membership}");
+                $"the configuration {header.Snapshot.Membership}"
+            );
     }
 
     private static SnapshotFault Damaged(long offset, string expected, string found) =>

@@ -20,7 +20,14 @@ internal sealed class SnapshotFile
     private long _length;
 
     private SnapshotFile(
-        SnapshotStore store, IDisk disk, GroupId group, EntryId last, string path, string[] claims, IDiskFile file)
+        SnapshotStore store,
+        IDisk disk,
+        GroupId group,
+        EntryId last,
+        string path,
+        string[] claims,
+        IDiskFile file
+    )
     {
         (_store, _disk, _group, _path, _claims, _file) = (store, disk, group, path, claims, file);
         _target = SnapshotPaths.Snapshot(group, last);
@@ -32,7 +39,13 @@ internal sealed class SnapshotFile
     public string Path => _path;
 
     public static SnapshotFile Create(
-        SnapshotStore store, IDisk disk, GroupId group, EntryId last, string path, string[] claims)
+        SnapshotStore store,
+        IDisk disk,
+        GroupId group,
+        EntryId last,
+        string path,
+        string[] claims
+    )
     {
         try
         {
@@ -55,8 +68,13 @@ internal sealed class SnapshotFile
     /// Opens the file left by an interrupted transfer. None of its contents count until they are rewritten.
     /// </summary>
     public static SnapshotFile Reopen(
-        SnapshotStore store, IDisk disk, GroupId group, EntryId last, string path, string[] claims) =>
-        new(store, disk, group, last, path, claims, disk.Open(path, DiskAccess.ReadWrite));
+        SnapshotStore store,
+        IDisk disk,
+        GroupId group,
+        EntryId last,
+        string path,
+        string[] claims
+    ) => new(store, disk, group, last, path, claims, disk.Open(path, DiskAccess.ReadWrite));
 
     public int Read(Span<byte> buffer, long offset) => _file.Read(buffer, offset);
 
@@ -141,7 +159,12 @@ internal sealed class SnapshotFile
     }
 
     private static SnapshotException NoSpace(string path, DiskException exception) =>
-        new(SnapshotError.NoSpace, path, $"no space for the snapshot; what was begun is removed. {exception.Message}", inner: exception);
+        new(
+            SnapshotError.NoSpace,
+            path,
+            $"no space for the snapshot; what was begun is removed. {exception.Message}",
+            inner: exception
+        );
 
     private void Flush()
     {

@@ -39,7 +39,13 @@ internal static class SnapshotFormat
 
     private static ReadOnlySpan<byte> EndMagic => "GRAFTEND"u8;
 
-    public static byte[] WriteHeader(ClusterId cluster, GroupId group, Snapshot snapshot, int chunkBytes, out SnapshotHeader header)
+    public static byte[] WriteHeader(
+        ClusterId cluster,
+        GroupId group,
+        Snapshot snapshot,
+        int chunkBytes,
+        out SnapshotHeader header
+    )
     {
         int membershipBytes = MembershipCodec.GetSize(snapshot.Membership);
         byte[] bytes = new byte[MembershipOffset + membershipBytes + CrcBytes];
@@ -81,7 +87,11 @@ internal static class SnapshotFormat
     }
 
     /// <summary>Parses a complete header and checks (S2) to (S5).</summary>
-    public static SnapshotFault? ReadHeader(ReadOnlySpan<byte> bytes, SnapshotExpectation expectation, out SnapshotHeader? header)
+    public static SnapshotFault? ReadHeader(
+        ReadOnlySpan<byte> bytes,
+        SnapshotExpectation expectation,
+        out SnapshotHeader? header
+    )
     {
         header = null;
         uint crc = Crc32C.Of(bytes[..^CrcBytes]);
@@ -95,12 +105,17 @@ internal static class SnapshotFormat
         if (version != Version)
         {
             return new SnapshotFault(
-                SnapshotValidity.UnknownFormat, VersionOffset, $"format {Version}, the newest this program reads", $"format {version}");
+                SnapshotValidity.UnknownFormat,
+                VersionOffset,
+                $"format {Version}, the newest this program reads",
+                $"format {version}"
+            );
         }
 
-        uint membershipBytes = bytes.Length < MembershipOffset + CrcBytes
-            ? uint.MaxValue
-            : BinaryPrimitives.ReadUInt32LittleEndian(bytes[MembershipBytesOffset..]);
+        uint membershipBytes =
+            bytes.Length < MembershipOffset + CrcBytes
+                ? uint.MaxValue
+                : BinaryPrimitives.ReadUInt32LittleEndian(bytes[MembershipBytesOffset..]);
         if (membershipBytes != bytes.Length - MembershipOffset - CrcBytes)
         {
             return Damaged(HeaderBytesOffset, "a header that its membership fills", $"{bytes.Length} bytes");
@@ -121,7 +136,11 @@ internal static class SnapshotFormat
         var membershipIndex = new LogIndex(ReadUInt64(bytes, MembershipIndexOffset));
         if (membershipIndex > last.Index)
         {
-            return Damaged(MembershipIndexOffset, $"a configuration of index {last.Index} at most", $"one of index {membershipIndex}");
+            return Damaged(
+                MembershipIndexOffset,
+                $"a configuration of index {last.Index} at most",
+                $"one of index {membershipIndex}"
+            );
         }
 
         var read = new SnapshotHeader(
@@ -130,7 +149,8 @@ internal static class SnapshotFormat
             new Snapshot(last, membership, membershipIndex),
             (int)chunkBytes,
             bytes.Length,
-            crc);
+            crc
+        );
         if (expectation.Check(read) is { } other)
         {
             return other;
@@ -148,7 +168,12 @@ internal static class SnapshotFormat
     }
 
     /// <summary>Reads a chunk's length and checks it (S6). A length of zero marks the footer.</summary>
-    public static SnapshotFault? ReadChunkBytes(SnapshotHeader header, ReadOnlySpan<byte> head, long offset, out int chunkBytes)
+    public static SnapshotFault? ReadChunkBytes(
+        SnapshotHeader header,
+        ReadOnlySpan<byte> head,
+        long offset,
+        out int chunkBytes
+    )
     {
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(head);
         chunkBytes = (int)Math.Min(length, (uint)header.ChunkBytes);
@@ -158,8 +183,18 @@ internal static class SnapshotFormat
     }
 
     /// <summary>Checks the checksum of a complete chunk (S6).</summary>
-    public static SnapshotFault? CheckChunk(SnapshotHeader header, long number, ReadOnlySpan<byte> chunk, long offset) =>
-        CheckCrc(offset, $"chunk {number}", CrcOfChunk(header, number, chunk), BinaryPrimitives.ReadUInt32LittleEndian(chunk[4..]));
+    public static SnapshotFault? CheckChunk(
+        SnapshotHeader header,
+        long number,
+        ReadOnlySpan<byte> chunk,
+        long offset
+    ) =>
+        CheckCrc(
+            offset,
+            $"chunk {number}",
+            CrcOfChunk(header, number, chunk),
+            BinaryPrimitives.ReadUInt32LittleEndian(chunk[4..])
+        );
 
     public static void WriteFooter(SnapshotHeader header, SnapshotFooter footer, Span<byte> bytes)
     {
@@ -175,7 +210,12 @@ internal static class SnapshotFormat
     /// Parses the footer that starts at <paramref name="offset"/>, and checks (S7) and the parts of (S8) that don't
     /// need the content.
     /// </summary>
-    public static SnapshotFault? ReadFooter(SnapshotHeader header, ReadOnlySpan<byte> bytes, long offset, out SnapshotFooter footer)
+    public static SnapshotFault? ReadFooter(
+        SnapshotHeader header,
+        ReadOnlySpan<byte> bytes,
+        long offset,
+        out SnapshotFooter footer
+    )
     {
         footer = default;
         if (!bytes[28..].SequenceEqual(EndMagic))
@@ -183,7 +223,15 @@ internal static class SnapshotFormat
             return Damaged(offset, $"a chunk, or a footer with the magic {Text(EndMagic)}", Text(bytes[28..]));
         }
 
-        if (CheckCrc(offset, "footer", CrcOfFooter(header, bytes), BinaryPrimitives.ReadUInt32LittleEndian(bytes[24..])) is { } rot)
+        if (
+            CheckCrc(
+                offset,
+                "footer",
+                CrcOfFooter(header, bytes),
+                BinaryPrimitives.ReadUInt32LittleEndian(bytes[24..])
+            ) is
+            { } rot
+        )
         {
             return rot;
         }
@@ -191,10 +239,15 @@ internal static class SnapshotFormat
         footer = new SnapshotFooter(
             BinaryPrimitives.ReadUInt32LittleEndian(bytes[4..]),
             BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]),
-            BinaryPrimitives.ReadInt64LittleEndian(bytes[16..]));
+            BinaryPrimitives.ReadInt64LittleEndian(bytes[16..])
+        );
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != 0)
         {
-            return Damaged(offset, "the zero that ends the chunks", $"{BinaryPrimitives.ReadUInt32LittleEndian(bytes)}");
+            return Damaged(
+                offset,
+                "the zero that ends the chunks",
+                $"{BinaryPrimitives.ReadUInt32LittleEndian(bytes)}"
+            );
         }
 
         return footer.FileBytes == offset + FooterBytes
@@ -205,7 +258,11 @@ internal static class SnapshotFormat
     public static SnapshotFault? CheckCrc(long offset, string part, uint computed, uint stored) =>
         computed == stored
             ? null
-            : Damaged(offset, $"a {part} with the CRC {Hex(stored)} that is stored with it", $"one with {Hex(computed)}");
+            : Damaged(
+                offset,
+                $"a {part} with the CRC {Hex(stored)} that is stored with it",
+                $"one with {Hex(computed)}"
+            );
 
     public static SnapshotFault Damaged(long offset, string expected, string found) =>
         new(SnapshotValidity.Damaged, offset, expected, found);

@@ -10,7 +10,13 @@ namespace Graft.Storage;
 /// <param name="Bytes">The length of the header, which is the offset of the first chunk.</param>
 /// <param name="Crc">The header's checksum, which seeds the chunks' checksums.</param>
 internal sealed record SnapshotHeader(
-    ClusterId Cluster, GroupId Group, Snapshot Snapshot, int ChunkBytes, int Bytes, uint Crc)
+    ClusterId Cluster,
+    GroupId Group,
+    Snapshot Snapshot,
+    int ChunkBytes,
+    int Bytes,
+    uint Crc
+)
 {
     /// <summary>Returns the file offset of a chunk.</summary>
     public long OffsetOfChunk(long number) => Bytes + (number * (SnapshotFormat.ChunkHeaderBytes + (long)ChunkBytes));

@@ -54,9 +54,10 @@ internal sealed class SnapshotParser(SnapshotExpectation expectation) : IDisposa
         _unitBytes = 0;
         while (true)
         {
-            fault = Footer is null || source.Length == 0
-                ? NextGoal(out int goal)
-                : TrailingBytesFault(source.Length, out goal);
+            fault =
+                Footer is null || source.Length == 0
+                    ? NextGoal(out int goal)
+                    : TrailingBytesFault(source.Length, out goal);
             if (fault is null && _gathered < goal)
             {
                 if (source.Length == 0)
@@ -148,7 +149,8 @@ internal sealed class SnapshotParser(SnapshotExpectation expectation) : IDisposa
     {
         // Compute the CRC first: verifying a header may return the unit's buffer to the pool.
         uint crc = Crc32C.Continue(_fileCrc, unit);
-        SnapshotFault? fault = Header is null ? VerifyHeader(unit)
+        SnapshotFault? fault =
+            Header is null ? VerifyHeader(unit)
             : BinaryPrimitives.ReadUInt32LittleEndian(unit) == 0 ? VerifyFooter(Header, unit)
             : VerifyChunk(Header, unit);
         _fileCrc = fault is null ? crc : _fileCrc;
@@ -188,7 +190,11 @@ internal sealed class SnapshotParser(SnapshotExpectation expectation) : IDisposa
         SnapshotFault? fault = SnapshotFormat.ReadFooter(header, unit, VerifiedBytes, out SnapshotFooter footer);
         if (fault is null && footer.ContentBytes != ContentBytes)
         {
-            fault = SnapshotFormat.Damaged(VerifiedBytes + 16, $"a content length of {ContentBytes}", $"{footer.ContentBytes}");
+            fault = SnapshotFormat.Damaged(
+                VerifiedBytes + 16,
+                $"a content length of {ContentBytes}",
+                $"{footer.ContentBytes}"
+            );
         }
 
         fault ??= SnapshotFormat.CheckCrc(VerifiedBytes + 4, "file", _fileCrc, footer.FileCrc);

@@ -17,7 +17,8 @@ internal static class SnapshotPaths
 
     public static string Directory(GroupId group) => $"{Root}/{Hex(group.Value)}";
 
-    public static string Snapshot(GroupId group, EntryId last) => $"{Directory(group)}/{Position(last)}{SnapshotSuffix}";
+    public static string Snapshot(GroupId group, EntryId last) =>
+        $"{Directory(group)}/{Position(last)}{SnapshotSuffix}";
 
     public static string Writing(GroupId group, EntryId last) => $"{Directory(group)}/{Position(last)}{WritingSuffix}";
 
@@ -50,9 +51,12 @@ internal static class SnapshotPaths
     public static bool TryParsePosition(string name, out EntryId last)
     {
         last = default;
-        if (name.Length < PositionLength || name[Digits] != '-'
+        if (
+            name.Length < PositionLength
+            || name[Digits] != '-'
             || !TryParseHex(name.AsSpan(0, Digits), out ulong index)
-            || !TryParseHex(name.AsSpan(Digits + 1, Digits), out ulong term))
+            || !TryParseHex(name.AsSpan(Digits + 1, Digits), out ulong term)
+        )
         {
             return false;
         }

@@ -30,7 +30,12 @@ public sealed class SnapshotReader : IDisposable
     private bool _isDisposed;
 
     internal SnapshotReader(
-        SnapshotStore? store, string path, IDiskFile file, SnapshotDescription description, SnapshotHeader header)
+        SnapshotStore? store,
+        string path,
+        IDiskFile file,
+        SnapshotDescription description,
+        SnapshotHeader header
+    )
     {
         (_store, _path, _file, _header) = (store, path, file, header);
         Description = description;
@@ -102,7 +107,8 @@ public sealed class SnapshotReader : IDisposable
         while (done < bytes.Length && offset + done < FileBytes)
         {
             long place = offset + done;
-            long unit = place < _header.Bytes ? HeaderUnit
+            long unit =
+                place < _header.Bytes ? HeaderUnit
                 : place >= _footerOffset ? Description.Chunks
                 : (place - _header.Bytes) / (SnapshotFormat.ChunkHeaderBytes + _header.ChunkBytes);
             ReadOnlySpan<byte> loaded = Load(unit);
@@ -135,7 +141,9 @@ public sealed class SnapshotReader : IDisposable
     }
 
     private long OffsetOf(long unit) =>
-        unit == HeaderUnit ? 0 : unit == Description.Chunks ? _footerOffset : _header.OffsetOfChunk(unit);
+        unit == HeaderUnit ? 0
+        : unit == Description.Chunks ? _footerOffset
+        : _header.OffsetOfChunk(unit);
 
     private long EndOf(long unit) => unit == Description.Chunks ? FileBytes : OffsetOf(unit + 1);
 
@@ -151,9 +159,14 @@ public sealed class SnapshotReader : IDisposable
 
         _unit = None;
         int read = _file.ReadAll(bytes, offset);
-        SnapshotFault? fault = read < bytes.Length
-            ? SnapshotFormat.Damaged(offset, $"{bytes.Length} bytes", $"the end of the file at byte {offset + read}")
-            : Check(unit, bytes, offset);
+        SnapshotFault? fault =
+            read < bytes.Length
+                ? SnapshotFormat.Damaged(
+                    offset,
+                    $"{bytes.Length} bytes",
+                    $"the end of the file at byte {offset + read}"
+                )
+                : Check(unit, bytes, offset);
         if (fault is not null)
         {
             throw SnapshotException.Of(_path, fault);
@@ -167,7 +180,11 @@ public sealed class SnapshotReader : IDisposable
     {
         if (unit == HeaderUnit)
         {
-            SnapshotFault? fault = SnapshotFormat.ReadHeader(bytes, SnapshotExpectation.Anything, out SnapshotHeader? header);
+            SnapshotFault? fault = SnapshotFormat.ReadHeader(
+                bytes,
+                SnapshotExpectation.Anything,
+                out SnapshotHeader? header
+            );
             return fault ?? SnapshotFormat.CheckCrc(0, "header", header!.Crc, _header.Crc);
         }
 
@@ -180,7 +197,10 @@ public sealed class SnapshotReader : IDisposable
         if (length is null && chunkBytes != bytes.Length - SnapshotFormat.ChunkHeaderBytes)
         {
             length = SnapshotFormat.Damaged(
-                offset, $"a chunk of {bytes.Length - SnapshotFormat.ChunkHeaderBytes} bytes", $"one of {chunkBytes}");
+                offset,
+                $"a chunk of {bytes.Length - SnapshotFormat.ChunkHeaderBytes} bytes",
+                $"one of {chunkBytes}"
+            );
         }
 
         return length ?? SnapshotFormat.CheckChunk(_header, unit, bytes, offset);

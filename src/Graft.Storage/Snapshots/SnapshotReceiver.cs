@@ -120,7 +120,10 @@ public sealed class SnapshotReceiver : IDisposable
         if (!IsWhole)
         {
             throw new SnapshotException(
-                SnapshotError.Incomplete, _file.Path, $"{ResumeOffset} of {TotalBytes} bytes have been received.");
+                SnapshotError.Incomplete,
+                _file.Path,
+                $"{ResumeOffset} of {TotalBytes} bytes have been received."
+            );
         }
 
         _file.Publish();
@@ -157,8 +160,7 @@ public sealed class SnapshotReceiver : IDisposable
             // Units are written back where they were read, so a write never overtakes the next read.
             read = TryRead(buffer, ResumeOffset);
             fault = Take(buffer.AsSpan(0, read));
-        }
-        while (read > 0 && fault is null);
+        } while (read > 0 && fault is null);
 
         _parser.DropUnit();
         _file.Truncate(VerifiedBytes);

@@ -98,7 +98,10 @@ public sealed partial class SnapshotStore
         var superseded = new Stack<string>();
         foreach (EntryId last in Positions(group))
         {
-            if (!TryVerifyOrSetAside(group, last, warnings, out SnapshotVerdict? verdict) || verdict.Validity == SnapshotValidity.Damaged)
+            if (
+                !TryVerifyOrSetAside(group, last, warnings, out SnapshotVerdict? verdict)
+                || verdict.Validity == SnapshotValidity.Damaged
+            )
             {
                 continue;
             }
@@ -149,11 +152,19 @@ public sealed partial class SnapshotStore
         lock (_lock)
         {
             // No fsync: a file that reappears after a crash is deleted next time.
-            DeleteIn(directory, name => !_pins.ContainsKey($"{directory}/{name}") && !_claims.Contains($"{directory}/{name}"), warnings: null);
+            DeleteIn(
+                directory,
+                name => !_pins.ContainsKey($"{directory}/{name}") && !_claims.Contains($"{directory}/{name}"),
+                warnings: null
+            );
         }
     }
 
-    private void DeleteUnused(IEnumerable<string> oldestFirst, List<string> deleted, ICollection<SnapshotWarning> warnings)
+    private void DeleteUnused(
+        IEnumerable<string> oldestFirst,
+        List<string> deleted,
+        ICollection<SnapshotWarning> warnings
+    )
     {
         foreach (string path in oldestFirst)
         {
@@ -168,7 +179,12 @@ public sealed partial class SnapshotStore
         }
     }
 
-    private void DeleteStalePartials(GroupId group, EntryId newest, List<string> deleted, ICollection<SnapshotWarning> warnings)
+    private void DeleteStalePartials(
+        GroupId group,
+        EntryId newest,
+        List<string> deleted,
+        ICollection<SnapshotWarning> warnings
+    )
     {
         string directory = SnapshotPaths.Directory(group);
         lock (_lock)
@@ -181,10 +197,12 @@ public sealed partial class SnapshotStore
             foreach (string name in _disk.ListFiles(directory))
             {
                 string path = $"{directory}/{name}";
-                if (SnapshotPaths.IsReceiving(name)
+                if (
+                    SnapshotPaths.IsReceiving(name)
                     && SnapshotPaths.TryParsePosition(name, out EntryId last)
                     && last.Index <= newest.Index
-                    && TryDelete(path, warnings))
+                    && TryDelete(path, warnings)
+                )
                 {
                     deleted.Add(path);
                 }
@@ -214,7 +232,12 @@ public sealed partial class SnapshotStore
 
     /// <summary>Verifies a snapshot, and sets it aside if it is corrupt.</summary>
     /// <returns>False if the file has disappeared since it was listed.</returns>
-    private bool TryVerifyOrSetAside(GroupId group, EntryId last, ICollection<SnapshotWarning> warnings, [NotNullWhen(true)] out SnapshotVerdict? verdict)
+    private bool TryVerifyOrSetAside(
+        GroupId group,
+        EntryId last,
+        ICollection<SnapshotWarning> warnings,
+        [NotNullWhen(true)] out SnapshotVerdict? verdict
+    )
     {
         while (TryVerify(group, last, out verdict, out long ended))
         {
@@ -228,7 +251,12 @@ public sealed partial class SnapshotStore
     }
 
     /// <returns>False if the file has disappeared since it was listed.</returns>
-    private bool TryVerify(GroupId group, EntryId last, [NotNullWhen(true)] out SnapshotVerdict? verdict, out long ended)
+    private bool TryVerify(
+        GroupId group,
+        EntryId last,
+        [NotNullWhen(true)] out SnapshotVerdict? verdict,
+        out long ended
+    )
     {
         string path = SnapshotPaths.Snapshot(group, last);
         lock (_lock)
@@ -268,7 +296,9 @@ public sealed partial class SnapshotStore
             {
                 if (_claims.Contains(verdict.File))
                 {
-                    warnings.Add(new SnapshotWarning(verdict.File, $"{reason} It is skipped; a whole one is on its way.", fault));
+                    warnings.Add(
+                        new SnapshotWarning(verdict.File, $"{reason} It is skipped; a whole one is on its way.", fault)
+                    );
                     return true;
                 }
 
@@ -281,7 +311,10 @@ public sealed partial class SnapshotStore
                 // inspection.
                 for (int number = 2; _disk.FileExists(target); number++)
                 {
-                    target = string.Create(CultureInfo.InvariantCulture, $"{verdict.File}{SnapshotPaths.DamagedSuffix}.{number}");
+                    target = string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"{verdict.File}{SnapshotPaths.DamagedSuffix}.{number}"
+                    );
                 }
 
                 _disk.Rename(verdict.File, target);
@@ -289,7 +322,9 @@ public sealed partial class SnapshotStore
         }
         catch (DiskException exception)
         {
-            warnings.Add(new SnapshotWarning(verdict.File, $"{reason} It is skipped, and stays. {exception.Message}", fault));
+            warnings.Add(
+                new SnapshotWarning(verdict.File, $"{reason} It is skipped, and stays. {exception.Message}", fault)
+            );
             return true;
         }
 

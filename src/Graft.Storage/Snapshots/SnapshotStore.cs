@@ -53,7 +53,11 @@ public sealed partial class SnapshotStore
     /// <exception cref="ArgumentOutOfRangeException">The chunk size is out of range.</exception>
     /// <exception cref="DiskException">A directory could not be read.</exception>
     public static SnapshotStore Open(
-        IDisk disk, ClusterId cluster, ICollection<SnapshotWarning> warnings, int chunkBytes = ChunkBytesDefault)
+        IDisk disk,
+        ClusterId cluster,
+        ICollection<SnapshotWarning> warnings,
+        int chunkBytes = ChunkBytesDefault
+    )
     {
         ArgumentNullException.ThrowIfNull(disk);
         ArgumentNullException.ThrowIfNull(warnings);
@@ -112,7 +116,14 @@ public sealed partial class SnapshotStore
         SnapshotFile? file = null;
         try
         {
-            file = SnapshotFile.Create(this, _disk, group, header.Snapshot.Last, SnapshotPaths.Writing(group, snapshot.Last), claims);
+            file = SnapshotFile.Create(
+                this,
+                _disk,
+                group,
+                header.Snapshot.Last,
+                SnapshotPaths.Writing(group, snapshot.Last),
+                claims
+            );
             file.Append(bytes);
             return new SnapshotWriter(file, header, Crc32C.Of(bytes));
         }
@@ -157,12 +168,20 @@ public sealed partial class SnapshotStore
         SnapshotReceiver? receiver = null;
         try
         {
-            DeleteIn(directory, name => SnapshotPaths.IsReceiving(name) && $"{directory}/{name}" != part, warnings: null);
+            DeleteIn(
+                directory,
+                name => SnapshotPaths.IsReceiving(name) && $"{directory}/{name}" != part,
+                warnings: null
+            );
             bool isBegun = _disk.FileExists(part);
             file = isBegun
                 ? SnapshotFile.Reopen(this, _disk, group, snapshot.Last, part, claims)
                 : SnapshotFile.Create(this, _disk, group, snapshot.Last, part, claims);
-            receiver = new SnapshotReceiver(file, snapshot, new SnapshotExpectation(_cluster, group, snapshot.Last, snapshot));
+            receiver = new SnapshotReceiver(
+                file,
+                snapshot,
+                new SnapshotExpectation(_cluster, group, snapshot.Last, snapshot)
+            );
             receiver.Resume();
             return receiver;
         }
@@ -194,7 +213,12 @@ public sealed partial class SnapshotStore
         try
         {
             file = _disk.Open(path, DiskAccess.Read);
-            SnapshotDescription description = SnapshotTools.Describe(path, file, Expect(group, last), out SnapshotHeader header);
+            SnapshotDescription description = SnapshotTools.Describe(
+                path,
+                file,
+                Expect(group, last),
+                out SnapshotHeader header
+            );
             return new SnapshotReader(this, path, file, description, header);
         }
         catch (Exception exception)
@@ -203,7 +227,12 @@ public sealed partial class SnapshotStore
             Unpin(path);
             if (exception is DiskException { Error: DiskError.NotFound })
             {
-                throw new SnapshotException(SnapshotError.NotFound, path, "there is no such snapshot.", inner: exception);
+                throw new SnapshotException(
+                    SnapshotError.NotFound,
+                    path,
+                    "there is no such snapshot.",
+                    inner: exception
+                );
             }
 
             throw;
@@ -236,7 +265,11 @@ public sealed partial class SnapshotStore
         {
             if (_failure is { } failure)
             {
-                throw new StorageFailedException(failure.Operation, failure.Path, (DiskException)failure.InnerException!);
+                throw new StorageFailedException(
+                    failure.Operation,
+                    failure.Path,
+                    (DiskException)failure.InnerException!
+                );
             }
         }
     }

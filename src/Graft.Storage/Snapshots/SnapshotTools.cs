@@ -31,7 +31,11 @@ public static class SnapshotTools
         try
         {
             SnapshotDescription description = Describe(
-                file, open, SnapshotExpectation.Anything, out SnapshotHeader header);
+                file,
+                open,
+                SnapshotExpectation.Anything,
+                out SnapshotHeader header
+            );
             return new SnapshotReader(store: null, file, open, description, header);
         }
         catch
@@ -67,7 +71,11 @@ public static class SnapshotTools
 
     /// <summary>Reads and verifies the header and footer, and checks that the lengths are consistent.</summary>
     internal static SnapshotDescription Describe(
-        string file, IDiskFile open, SnapshotExpectation expectation, out SnapshotHeader header)
+        string file,
+        IDiskFile open,
+        SnapshotExpectation expectation,
+        out SnapshotHeader header
+    )
     {
         SnapshotFault? fault = ReadEnds(open, expectation, out SnapshotHeader? read, out SnapshotFooter footer);
         header = fault is null ? read! : throw SnapshotException.Of(file, fault);
@@ -84,9 +92,7 @@ public static class SnapshotTools
             {
                 return file.Read(bytes, offset);
             }
-            catch (DiskException) when (left > 1)
-            {
-            }
+            catch (DiskException) when (left > 1) { }
         }
     }
 
@@ -115,7 +121,11 @@ public static class SnapshotTools
         }
         catch (DiskException exception)
         {
-            return SnapshotFormat.Damaged(parser.Position, "a readable byte", $"a disk that says \"{exception.Message}\"");
+            return SnapshotFormat.Damaged(
+                parser.Position,
+                "a readable byte",
+                $"a disk that says \"{exception.Message}\""
+            );
         }
         finally
         {
@@ -124,7 +134,11 @@ public static class SnapshotTools
     }
 
     private static SnapshotFault? ReadEnds(
-        IDiskFile file, SnapshotExpectation expectation, out SnapshotHeader? header, out SnapshotFooter footer)
+        IDiskFile file,
+        SnapshotExpectation expectation,
+        out SnapshotHeader? header,
+        out SnapshotFooter footer
+    )
     {
         (header, footer) = (null, default);
         Span<byte> prefix = stackalloc byte[SnapshotFormat.PrefixBytes];
@@ -155,7 +169,11 @@ public static class SnapshotTools
         long offset = file.Length - end.Length;
         if (offset < headerBytes || file.ReadAll(end, offset) < end.Length)
         {
-            return SnapshotFormat.Damaged(headerBytes, "a chunk or the footer, whole", $"the end of the file at byte {file.Length}");
+            return SnapshotFormat.Damaged(
+                headerBytes,
+                "a chunk or the footer, whole",
+                $"the end of the file at byte {file.Length}"
+            );
         }
 
         if (SnapshotFormat.ReadFooter(header!, end, offset, out footer) is { } badFooter)
@@ -165,17 +183,25 @@ public static class SnapshotTools
 
         // Check that the content length is within the file first, so that the arithmetic can't overflow.
         long content = footer.ContentBytes;
-        bool fits = content >= 0 && content <= offset
+        bool fits =
+            content >= 0
+            && content <= offset
             && headerBytes + content + (header!.ChunksOf(content) * SnapshotFormat.ChunkHeaderBytes) == offset;
-        return fits ? null : SnapshotFormat.Damaged(offset + 16, "the content length that fills the file", $"{content}");
+        return fits
+            ? null
+            : SnapshotFormat.Damaged(offset + 16, "the content length that fills the file", $"{content}");
     }
 
     private static SnapshotDescription DescriptionOf(SnapshotHeader header, SnapshotFooter footer) =>
         new(
             header.Cluster,
             header.Group,
-            header.Snapshot with { Bytes = footer.FileBytes },
+            header.Snapshot with
+            {
+                Bytes = footer.FileBytes,
+            },
             footer.ContentBytes,
             header.ChunkBytes,
-            header.ChunksOf(footer.ContentBytes));
+            header.ChunksOf(footer.ContentBytes)
+        );
 }

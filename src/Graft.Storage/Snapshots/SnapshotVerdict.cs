@@ -9,5 +9,6 @@ public sealed record SnapshotVerdict(string File, SnapshotDescription? Descripti
     /// <summary>Whether the snapshot is valid, or the kind of fault.</summary>
     public SnapshotValidity Validity => Fault?.Validity ?? SnapshotValidity.Valid;
 
-    public override string ToString() => Fault is null ? $"{File} is valid." : SnapshotException.Of(File, Fault).Message;
+    public override string ToString() =>
+        Fault is null ? $"{File} is valid." : SnapshotException.Of(File, Fault).Message;
 }

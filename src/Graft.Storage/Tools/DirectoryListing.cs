@@ -12,7 +12,14 @@ namespace Graft.Storage;
 /// The last process that locked the directory, or null if none has. Reading can't reveal whether it is still running. A
 /// tool that inspects a directory in use may see a write in progress and report it as torn.
 /// </param>
-public sealed record DirectoryListing(ClusterId? Cluster, NodeId? Node, uint Incarnation, ulong NewestSegment, string Identity, string? Holder)
+public sealed record DirectoryListing(
+    ClusterId? Cluster,
+    NodeId? Node,
+    uint Incarnation,
+    ulong NewestSegment,
+    string Identity,
+    string? Holder
+)
 {
     /// <summary>
     /// The I/O error that prevented reading the identity, or null if there was none or the other copy is valid. A retry

@@ -22,8 +22,12 @@ internal static class DirectorySalt
         byte[] bytes = new byte[RecordHeader.Size];
         foreach (string name in disk.ListFiles(directory))
         {
-            if (Segment.TryParse(name, out ulong number) && TryReadStart(disk, $"{directory}/{name}", bytes)
-                && RecordHeader.Read(bytes) is { Kind: RecordKind.Segments } header && header.Segment == (uint)(number & uint.MaxValue))
+            if (
+                Segment.TryParse(name, out ulong number)
+                && TryReadStart(disk, $"{directory}/{name}", bytes)
+                && RecordHeader.Read(bytes) is { Kind: RecordKind.Segments } header
+                && header.Segment == (uint)(number & uint.MaxValue)
+            )
             {
                 ulong salt = RecordHeader.SaltOf(bytes);
                 found[salt] = found.TryGetValue(salt, out int count) ? count + 1 : 1;
@@ -32,12 +36,14 @@ internal static class DirectorySalt
 
         if (found.Count == 0)
         {
-            note = "The file 'identity' can't be read, which has the salt of all records, and no segment tells it: none can be verified. Restore the file.";
+            note =
+                "The file 'identity' can't be read, which has the salt of all records, and no segment tells it: none can be verified. Restore the file.";
             return 0;
         }
 
         (ulong most, int times) = found.MaxBy(each => each.Value);
-        note = $"The file 'identity' can't be read, which has the salt of all records. It was told from the first records of {times} segments; no start does that.";
+        note =
+            $"The file 'identity' can't be read, which has the salt of all records. It was told from the first records of {times} segments; no start does that.";
         return most;
     }
 

@@ -7,7 +7,5 @@ namespace Graft.Storage;
 public sealed class LogDamagedException : Exception
 {
     internal LogDamagedException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 }

@@ -11,14 +11,27 @@ internal sealed class LogReading : IDisposable
 
     internal LogReading(IDisk disk, string directory, DirectoryListing identity)
     {
-        var options = new LogOptions { Cluster = identity.Cluster ?? default, Node = identity.Node ?? default, Salt = 0 };
+        var options = new LogOptions
+        {
+            Cluster = identity.Cluster ?? default,
+            Node = identity.Node ?? default,
+            Salt = 0,
+        };
         if (identity.Cluster is null && FirstHeader(disk, directory) is { } header)
         {
             options = options with { Cluster = header.Cluster, Node = header.Node };
         }
 
         _salt = DirectorySalt.Of(disk, directory, identity, out string? note);
-        Recovery = new LogRecovery(disk, directory, options, _salt, GroupOf, group => _groups.Remove(group), DiskAccess.Read);
+        Recovery = new LogRecovery(
+            disk,
+            directory,
+            options,
+            _salt,
+            GroupOf,
+            group => _groups.Remove(group),
+            DiskAccess.Read
+        );
         try
         {
             Recovery.Run(identity.NewestSegment);
@@ -44,10 +57,15 @@ internal sealed class LogReading : IDisposable
             throw new LogDamagedException($"The log has nothing of {group}.");
         }
 
-        if (index <= log.Start.At.Index || index > log.Last.Index || !log.Index.TryFind(index.Value, out ulong number, out long offset))
+        if (
+            index <= log.Start.At.Index
+            || index > log.Last.Index
+            || !log.Index.TryFind(index.Value, out ulong number, out long offset)
+        )
         {
             throw new LogDamagedException(
-                $"Entry {index} of {group} isn't in the log, which holds those behind {log.Start.At} up to {log.Last}{(log.Lost is null ? "" : "; it lost entries above")}.");
+                $"Entry {index} of {group} isn't in the log, which holds those behind {log.Start.At} up to {log.Last}{(log.Lost is null ? "" : "; it lost entries above")}."
+            );
         }
 
         (_, string path, IDiskFile file) = Recovery.Needed.Find(segment => segment.Number == number);
@@ -57,14 +75,26 @@ internal sealed class LogReading : IDisposable
             RecordHeader header = RecordHeader.Read(bytes);
             byte[] body = new byte[header.Extent <= file.Length - offset ? header.Length : 0];
             var entry = new StoredEntry(
-                EntryId.Of(header.Term, header.Index), (EntryKind)header.Kind, body, header.BodyChecksum, (header.Flags & RecordFlags.HeadersOnly) != 0);
-            if (file.TryReadFully(body, offset + RecordHeader.Size) && entry.Id.Index == index && header.Group == group.Value && entry.IsIntact)
+                EntryId.Of(header.Term, header.Index),
+                (EntryKind)header.Kind,
+                body,
+                header.BodyChecksum,
+                (header.Flags & RecordFlags.HeadersOnly) != 0
+            );
+            if (
+                file.TryReadFully(body, offset + RecordHeader.Size)
+                && entry.Id.Index == index
+                && header.Group == group.Value
+                && entry.IsIntact
+            )
             {
                 return entry;
             }
         }
 
-        throw new LogDamagedException($"Entry {index} of {group} in {path} at byte {offset} isn't what recovery read there a moment ago.");
+        throw new LogDamagedException(
+            $"Entry {index} of {group} in {path} at byte {offset} isn't what recovery read there a moment ago."
+        );
     }
 
     public void Dispose()

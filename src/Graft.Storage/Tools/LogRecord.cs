@@ -27,7 +27,8 @@ public sealed record LogRecord(
     long Length,
     string Flags,
     string Fault,
-    ReadOnlyMemory<byte> Body)
+    ReadOnlyMemory<byte> Body
+)
 {
     /// <summary>
     /// Whether the record satisfies the rules that involve only itself and its predecessor (R1 to R5).
@@ -41,9 +42,11 @@ public sealed record LogRecord(
     /// Formats the record as one line with fixed columns: location, sequence, batch, kind, group, entry, length, flags
     /// and verdict.
     /// </summary>
-    public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{Segment}@{Offset,-10} {Sequence,10} {Batch,8} {Kind,-10} {(Group is { } group ? group.ToString() : "-"),-8} {Id.Index + "@" + Id.Term,-14} {Length,9} {Flags,-8} {(IsSound ? "ok" : "BAD " + Fault)}");
+    public override string ToString() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Segment}@{Offset, -10} {Sequence, 10} {Batch, 8} {Kind, -10} {(Group is { } group ? group.ToString() : "-"), -8} {Id.Index + "@" + Id.Term, -14} {Length, 9} {Flags, -8} {(IsSound ? "ok" : "BAD " + Fault)}"
+        );
 
     /// <summary>
     /// Formats the start of the body as hexadecimal and as text, without terminal control characters.

@@ -49,7 +49,17 @@ public static class LogTools
         List<byte[]> slots = ReadSlots(disk, out DiskException? unreadable);
         if (slots.Count == 0)
         {
-            return new DirectoryListing(null, null, 0, 0, "damaged in both copies: no start takes this directory", holder) { Unreadable = unreadable };
+            return new DirectoryListing(
+                null,
+                null,
+                0,
+                0,
+                "damaged in both copies: no start takes this directory",
+                holder
+            )
+            {
+                Unreadable = unreadable,
+            };
         }
 
         byte[] newest = slots.MaxBy(slot => BinaryPrimitives.ReadUInt64LittleEndian(slot.AsSpan(48)))!;
@@ -59,7 +69,8 @@ public static class LogTools
             BinaryPrimitives.ReadUInt32LittleEndian(newest.AsSpan(12)),
             BinaryPrimitives.ReadUInt64LittleEndian(newest.AsSpan(40)),
             slots.Count == 2 ? "sound" : "damaged in one of two copies",
-            holder)
+            holder
+        )
         {
             Salt = BinaryPrimitives.ReadUInt64LittleEndian(newest.AsSpan(32)),
         };
@@ -90,7 +101,9 @@ public static class LogTools
             else if (SparePool.IsSpare(name))
             {
                 using IDiskFile file = disk.Open($"{Directory}/{name}", DiskAccess.Read);
-                listings.Add(new SegmentListing(name, null, file.Length, "not looked at", IsNeeded: false, 0, 0, 0, 0, []));
+                listings.Add(
+                    new SegmentListing(name, null, file.Length, "not looked at", IsNeeded: false, 0, 0, 0, 0, [])
+                );
             }
         }
 
@@ -106,7 +119,12 @@ public static class LogTools
     /// <param name="last">With <paramref name="group"/>, the highest index to include.</param>
     /// <returns>A lazy sequence. Exceptions are thrown during enumeration.</returns>
     /// <exception cref="DiskException">A segment could not be opened.</exception>
-    public static IEnumerable<LogRecord> Dump(IDisk disk, GroupId? group = null, LogIndex? first = null, LogIndex? last = null)
+    public static IEnumerable<LogRecord> Dump(
+        IDisk disk,
+        GroupId? group = null,
+        LogIndex? first = null,
+        LogIndex? last = null
+    )
     {
         ArgumentNullException.ThrowIfNull(disk);
         return Walk();
@@ -119,8 +137,14 @@ public static class LogTools
                 foreach (LogRecord record in Segment.TryParse(name, out ulong number) ? walk.Records(number) : [])
                 {
                     // An unreadable range may belong to any group.
-                    bool isMeant = group is null || record.Kind == "unreadable"
-                        || (record.Group == group && (first is null || record.Id.Index >= first) && (last is null || record.Id.Index <= last));
+                    bool isMeant =
+                        group is null
+                        || record.Kind == "unreadable"
+                        || (
+                            record.Group == group
+                            && (first is null || record.Id.Index >= first)
+                            && (last is null || record.Id.Index <= last)
+                        );
                     if (isMeant)
                     {
                         yield return record;
@@ -140,8 +164,10 @@ public static class LogTools
         ArgumentNullException.ThrowIfNull(disk);
         using var reading = new LogReading(disk, Directory, Describe(disk));
         LogRecovery recovery = reading.Recovery;
-        LogState state = recovery.Scan.IsDamaged ? LogState.Damaged
-            : recovery.Scan.IsTorn ? LogState.Torn : LogState.Sound;
+        LogState state =
+            recovery.Scan.IsDamaged ? LogState.Damaged
+            : recovery.Scan.IsTorn ? LogState.Torn
+            : LogState.Sound;
         var walk = new LogWalk(disk, Directory, DirectorySalt.Of(disk, Directory, Describe(disk), out _));
         long records = 0;
         LogRecord? firstBad = null;
@@ -157,9 +183,17 @@ public static class LogTools
         }
 
         ImmutableArray<RecoveredGroup> groups = [.. recovery.Groups.Select(group => group.ToResult())];
-        string explanation = state == LogState.Sound ? "" : Explain(state, firstBad, highestBatch, groups, recovery.Notes);
+        string explanation =
+            state == LogState.Sound ? "" : Explain(state, firstBad, highestBatch, groups, recovery.Notes);
         return new LogVerdict(
-            state, explanation, groups, [.. recovery.Notes], recovery.Needed.Count, records, recovery.Scan.BytesScanned);
+            state,
+            explanation,
+            groups,
+            [.. recovery.Notes],
+            recovery.Needed.Count,
+            records,
+            recovery.Scan.BytesScanned
+        );
     }
 
     /// <summary>Enumerates a group's stored entries in order, verifying each.</summary>
@@ -200,14 +234,17 @@ public static class LogTools
             last = record.Sequence > 0 ? record : last;
             if (record is { IsEntry: true, Group: { } group })
             {
-                (LogIndex low, LogIndex high) = entries.TryGetValue(group, out (LogIndex First, LogIndex Last) seen) ? seen : (record.Id.Index, record.Id.Index);
+                (LogIndex low, LogIndex high) = entries.TryGetValue(group, out (LogIndex First, LogIndex Last) seen)
+                    ? seen
+                    : (record.Id.Index, record.Id.Index);
                 entries[group] = (LogIndex.Min(low, record.Id.Index), LogIndex.Max(high, record.Id.Index));
             }
         }
 
         using IDiskFile file = disk.Open($"{Directory}/{name}", DiskAccess.Read);
         byte[] block = Start(disk, $"{Directory}/{name}", 64);
-        string header = !SegmentHeader.TryRead(block, out SegmentHeader read) ? "header damaged"
+        string header =
+            !SegmentHeader.TryRead(block, out SegmentHeader read) ? "header damaged"
             : read.Number != number ? $"header of segment {read.Number:x16}"
             : $"of {read.Node} in {read.Cluster}, format {read.Version}";
         return new SegmentListing(
@@ -220,11 +257,17 @@ public static class LogTools
             last?.Sequence ?? 0,
             first?.Batch ?? 0,
             last?.Batch ?? 0,
-            [.. entries.Select(each => (each.Key, each.Value.First, each.Value.Last))]);
+            [.. entries.Select(each => (each.Key, each.Value.First, each.Value.Last))]
+        );
     }
 
     private static string Explain(
-        LogState state, LogRecord? bad, ulong highestBatch, ImmutableArray<RecoveredGroup> groups, List<string> notes)
+        LogState state,
+        LogRecord? bad,
+        ulong highestBatch,
+        ImmutableArray<RecoveredGroup> groups,
+        List<string> notes
+    )
     {
         var text = new StringBuilder();
         if (bad is not null)
@@ -234,7 +277,12 @@ public static class LogTools
             {
                 text.Append(
                     $"It is record {bad.Sequence} of batch {bad.Batch}, a {bad.Kind}{(bad.Group is { } of ? $" of {of} at {bad.Id}" : "")}; "
-                    + (bad.Batch < highestBatch ? $"batch {highestBatch} followed, so it was durable. " : "no batch followed it. "));
+                        + (
+                            bad.Batch < highestBatch
+                                ? $"batch {highestBatch} followed, so it was durable. "
+                                : "no batch followed it. "
+                        )
+                );
             }
             else
             {
@@ -248,23 +296,34 @@ public static class LogTools
 
         if (state == LogState.Torn)
         {
-            return text.Append("This is how a crash in the middle of a write looks (R6). Nothing that was acknowledged is lost; the next start drops the batch. Start the node.").ToString();
+            return text.Append(
+                    "This is how a crash in the middle of a write looks (R6). Nothing that was acknowledged is lost; the next start drops the batch. Start the node."
+                )
+                .ToString();
         }
 
         RecoveredGroup[] lost = [.. groups.Where(group => group.Lost is not null)];
         text.Append(lost.Length == 0 ? "No group lost an entry by it. " : "");
         foreach (RecoveredGroup group in lost)
         {
-            text.Append(CultureInfo.InvariantCulture, $"{group.Id} keeps its entries up to {group.Last} and may have acknowledged ")
-                .Append(group.Lost!.HighestAcknowledged is { } mark ? $"up to {mark}. " : "more, nobody knows how far. ");
+            text.Append(
+                    CultureInfo.InvariantCulture,
+                    $"{group.Id} keeps its entries up to {group.Last} and may have acknowledged "
+                )
+                .Append(
+                    group.Lost!.HighestAcknowledged is { } mark ? $"up to {mark}. " : "more, nobody knows how far. "
+                );
         }
 
         return text.Append(
-            "Copy the directory before anything else. If the other nodes are well, start this one: it votes with care and refills from its leader. Replace the disk if this happens again.").ToString();
+                "Copy the directory before anything else. If the other nodes are well, start this one: it votes with care and refills from its leader. Replace the disk if this happens again."
+            )
+            .ToString();
     }
 
     private static bool IsSlot(byte[] slot) =>
-        slot.AsSpan(0, 8).SequenceEqual("GRAFTID1"u8) && BinaryPrimitives.ReadUInt32LittleEndian(slot.AsSpan(60)) == Crc32C.Of(slot.AsSpan(0, 60));
+        slot.AsSpan(0, 8).SequenceEqual("GRAFTID1"u8)
+        && BinaryPrimitives.ReadUInt32LittleEndian(slot.AsSpan(60)) == Crc32C.Of(slot.AsSpan(0, 60));
 
     // Read each slot separately, so that a bad sector loses only one.
     private static List<byte[]> ReadSlots(IDisk disk, out DiskException? failure)

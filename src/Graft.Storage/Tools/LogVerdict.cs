@@ -22,4 +22,5 @@ public sealed record LogVerdict(
     ImmutableArray<string> Notes,
     int Segments,
     long Records,
-    long Bytes);
+    long Bytes
+);

@@ -21,8 +21,13 @@ internal sealed class LogWalk(IDisk disk, string directory, ulong salt)
         }
 
         long first = _image.Find(SegmentHeader.Size, 0);
-        if (_before is { } before && (before.Segment + 1 != number
-            || (first >= 0 && _image.TryRead(first, out RecordHeader begin) && begin.Sequence <= before.Sequence)))
+        if (
+            _before is { } before
+            && (
+                before.Segment + 1 != number
+                || (first >= 0 && _image.TryRead(first, out RecordHeader begin) && begin.Sequence <= before.Sequence)
+            )
+        )
         {
             // Restart the chain check: either the segments in between were retired, or the preceding records belong to
             // a batch that a later start dropped.
@@ -76,12 +81,15 @@ internal sealed class LogWalk(IDisk disk, string directory, ulong salt)
             header.Sequence,
             header.Batch,
             header.Kind.ToString().ToLowerInvariant(),
-            header.IsEntry || header.Kind is RecordKind.Truncate or RecordKind.Start or RecordKind.Remove ? new GroupId(header.Group) : null,
+            header.IsEntry || header.Kind is RecordKind.Truncate or RecordKind.Start or RecordKind.Remove
+                ? new GroupId(header.Group)
+                : null,
             EntryId.Of(header.Term, header.Index),
             header.Length,
             header.Flags == RecordFlags.None ? "-" : header.Flags.ToString().ToLowerInvariant(),
             fault,
-            _image.Body(at, header).ToArray());
+            _image.Body(at, header).ToArray()
+        );
     }
 
     private string ChainFault(in RecordHeader header)
@@ -123,10 +131,13 @@ internal sealed class LogWalk(IDisk disk, string directory, ulong salt)
         uint computed = RecordHeader.CheckOf(bytes, salt);
         uint segment = BinaryPrimitives.ReadUInt32LittleEndian(bytes[56..]);
         RecordHeader header = RecordHeader.Read(bytes);
-        return !bytes[..RecordHeader.Size].ContainsAnyExcept((byte)0) ? "R1: a record should be here, and there are zeros"
+        return !bytes[..RecordHeader.Size].ContainsAnyExcept((byte)0)
+                ? "R1: a record should be here, and there are zeros"
             : stored != computed ? $"R1: the header has the check {computed:x8} and should have {stored:x8}"
-            : BinaryPrimitives.ReadUInt16LittleEndian(bytes[62..]) != RecordHeader.TagOf(salt) ? "R1: the tag isn't that of this directory's records"
-            : segment != (uint)(_image.Number & uint.MaxValue) ? $"R3: it is of segment {segment:x8}, and lies in {_image.Number:x16}"
+            : BinaryPrimitives.ReadUInt16LittleEndian(bytes[62..]) != RecordHeader.TagOf(salt)
+                ? "R1: the tag isn't that of this directory's records"
+            : segment != (uint)(_image.Number & uint.MaxValue)
+                ? $"R3: it is of segment {segment:x8}, and lies in {_image.Number:x16}"
             : $"R2: no log has a record like {header}";
     }
 }

@@ -26,11 +26,16 @@ public sealed record SegmentListing(
     ulong LastSequence,
     ulong FirstBatch,
     ulong LastBatch,
-    ImmutableArray<(GroupId Group, LogIndex First, LogIndex Last)> Entries)
+    ImmutableArray<(GroupId Group, LogIndex First, LogIndex Last)> Entries
+)
 {
     /// <summary>Formats the listing as one line: name, size, use, header, records, batches and entries.</summary>
     public override string ToString() =>
         $"{Name} {Bytes} B {(Number is null ? "spare" : IsNeeded ? "live" : "retired")}, {Header}"
-        + (LastSequence == 0 ? ", no records" : $", records {FirstSequence}..{LastSequence}, batches {FirstBatch}..{LastBatch}")
+        + (
+            LastSequence == 0
+                ? ", no records"
+                : $", records {FirstSequence}..{LastSequence}, batches {FirstBatch}..{LastBatch}"
+        )
         + string.Concat(Entries.Select(each => $", {each.Group} {each.First}..{each.Last}"));
 }

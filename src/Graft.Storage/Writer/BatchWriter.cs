@@ -69,9 +69,7 @@ public sealed class BatchWriter
     /// <param name="options">The writer's options.</param>
     /// <param name="time">The clock used to recheck a full disk.</param>
     public BatchWriter(WriteAheadLog log, LogWriterOptions options, TimeProvider time)
-        : this(log, options, time, notifier: null)
-    {
-    }
+        : this(log, options, time, notifier: null) { }
 
     internal BatchWriter(WriteAheadLog log, LogWriterOptions options, TimeProvider time, CompletionNotifier? notifier)
     {
@@ -402,14 +400,18 @@ public sealed class BatchWriter
             if (_isOpenToOthers && _refused.IsEmpty)
             {
                 TakeQueue();
-                while (_isOpenToOthers && _staged < _taken.Count
-                    && _log.StageInMemory(_taken[_staged].Write) == StageOutcome.Staged)
+                while (
+                    _isOpenToOthers
+                    && _staged < _taken.Count
+                    && _log.StageInMemory(_taken[_staged].Write) == StageOutcome.Staged
+                )
                 {
                     _staged++;
                 }
             }
         }
-        catch (Exception mistake) when (mistake is ArgumentException or StorageRefusedException or StorageFailedException)
+        catch (Exception mistake)
+            when (mistake is ArgumentException or StorageRefusedException or StorageFailedException)
         {
             // Leave the write in place. The driver stages it next, gets the same error, and reports it.
         }
@@ -432,7 +434,8 @@ public sealed class BatchWriter
     private void NotifyDurable()
     {
         ReadOnlySpan<(LogWrite Write, ILogCompletion Completion)> durable = CollectionsMarshal.AsSpan(_durable);
-        int atOnce = _notifier is null ? durable.Length
+        int atOnce =
+            _notifier is null ? durable.Length
             : _notifier.IsIdle ? Math.Min(durable.Length, InlineCompletionsMax)
             : 0;
         foreach ((LogWrite write, ILogCompletion completion) in durable[..atOnce])

@@ -73,8 +73,7 @@ internal sealed class CommitLedger
             return HasOpenCommit ? Difference.OpenCommit : Difference.None;
         }
 
-        bool isSameLog = now.Salt == _common.Salt
-            || (HasOpenCommit && _common.Frames == 0 && now.Salt == _open.Salt);
+        bool isSameLog = now.Salt == _common.Salt || (HasOpenCommit && _common.Frames == 0 && now.Salt == _open.Salt);
         if (isSameLog && now.Frames > _common.Frames)
         {
             return HasOpenCommit ? Difference.OpenCommit | Difference.Frames : Difference.Frames;
@@ -146,11 +145,7 @@ internal sealed class CommitLedger
     /// ends in the same way.
     /// </summary>
     internal bool IsRepeated(in WalState now, uint frame, in FrameHeader header) =>
-        HasOpenCommit
-        && !_isOpenFollowed
-        && now.HasFramesOf(_common)
-        && frame == _open.Frame
-        && header == _open.Header;
+        HasOpenCommit && !_isOpenFollowed && now.HasFramesOf(_common) && frame == _open.Frame && header == _open.Header;
 
     /// <summary>
     /// Returns whether this write only pads the WAL to a sector boundary. Some SQLite builds do that by repeating a
@@ -165,11 +160,13 @@ internal sealed class CommitLedger
     /// </param>
     internal bool TakePadding(in WalState now, uint frame, in FrameHeader header, in FrameHeader before)
     {
-        if (HasOpenCommit
+        if (
+            HasOpenCommit
             && now.HasFramesOf(_common)
             && frame == _open.Frame + 1
             && before.Commit != 0
-            && (header.Page, header.Commit) == (_open.Header.Page, _open.Header.Commit))
+            && (header.Page, header.Commit) == (_open.Header.Page, _open.Header.Commit)
+        )
         {
             _open = _open with { Frame = frame, Header = header };
             return true;

@@ -138,9 +138,7 @@ internal sealed class CommitPages
     }
 
     private bool HasLocalPages() =>
-        _nextOfAll <= Plan.Local.Pages
-        || _nextGivenBack < _ledger.OpenPages.Count
-        || _nextMissing <= Plan.Local.Pages;
+        _nextOfAll <= Plan.Local.Pages || _nextGivenBack < _ledger.OpenPages.Count || _nextMissing <= Plan.Local.Pages;
 
     private void FindLocalFrames()
     {

@@ -18,4 +18,11 @@ namespace Graft.Supervisor;
 /// </param>
 /// <param name="Size">The resulting database size, in pages.</param>
 internal readonly record struct CommitPlan(
-    WalState Local, bool IsAll, bool IsGivenBack, uint MissingFrom, uint FirstFrame, uint LastFrame, uint Size);
+    WalState Local,
+    bool IsAll,
+    bool IsGivenBack,
+    uint MissingFrom,
+    uint FirstFrame,
+    uint LastFrame,
+    uint Size
+);

@@ -32,7 +32,12 @@ internal sealed class DatabaseGuard
     /// <param name="node">The link that receives the commits.</param>
     /// <param name="isCopied">Whether the majority has all pages. If not, they are sent first.</param>
     internal DatabaseGuard(
-        byte database, IDatabaseFiles files, IHeldWrites writes, INodeLink node, bool isCopied = true)
+        byte database,
+        IDatabaseFiles files,
+        IHeldWrites writes,
+        INodeLink node,
+        bool isCopied = true
+    )
     {
         _database = database;
         _files = files;

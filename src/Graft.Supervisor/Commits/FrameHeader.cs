@@ -14,9 +14,11 @@ internal readonly record struct FrameHeader(uint Page, uint Commit, ulong Salt, 
 {
     internal const int Size = 24;
 
-    internal static FrameHeader Read(ReadOnlySpan<byte> from) => new(
-        BinaryPrimitives.ReadUInt32BigEndian(from),
-        BinaryPrimitives.ReadUInt32BigEndian(from[4..]),
-        BinaryPrimitives.ReadUInt64BigEndian(from[8..]),
-        BinaryPrimitives.ReadUInt64BigEndian(from[16..]));
+    internal static FrameHeader Read(ReadOnlySpan<byte> from) =>
+        new(
+            BinaryPrimitives.ReadUInt32BigEndian(from),
+            BinaryPrimitives.ReadUInt32BigEndian(from[4..]),
+            BinaryPrimitives.ReadUInt64BigEndian(from[8..]),
+            BinaryPrimitives.ReadUInt64BigEndian(from[16..])
+        );
 }

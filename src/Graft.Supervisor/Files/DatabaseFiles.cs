@@ -180,7 +180,11 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
 
         byte* path = stackalloc byte[ProcessFolder.PathMax];
         ProcessFolder.WritePath(
-            new Span<byte>(path, ProcessFolder.PathMax), Environment.ProcessId, "/fd/"u8, file == Main ? _main : _log);
+            new Span<byte>(path, ProcessFolder.PathMax),
+            Environment.ProcessId,
+            "/fd/"u8,
+            file == Main ? _main : _log
+        );
         return (int)Linux.Call(SystemCall.Open, (nint)path, flags | Linux.CloseOnExecute);
     }
 
@@ -223,7 +227,8 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
 
         // SQLite splits a write only at the sector boundary where it syncs (walWriteToLog in wal.c). That boundary is
         // in the padding: repetitions of a commit frame that the majority already has.
-        bool isPadding = header.Commit != 0
+        bool isPadding =
+            header.Commit != 0
             && TryReadState(out WalState state)
             && frame > state.Frames + 1
             && ReadHeader(frame - 1) is var before
@@ -237,7 +242,12 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
         const int GetLock = 5;
         const int CheckpointLock = 121;
         const int Unlocked = 2;
-        var range = new Range { Kind = 1, Start = CheckpointLock, Length = 1 };
+        var range = new Range
+        {
+            Kind = 1,
+            Start = CheckpointLock,
+            Length = 1,
+        };
         return Linux.Call(SystemCall.FileControl, _shared, GetLock, (nint)(&range)) == 0 && range.Kind != Unlocked;
     }
 
@@ -264,7 +274,8 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
             (high << 32) | BinaryPrimitives.ReadUInt32LittleEndian(from[28..]),
             BinaryPrimitives.ReadUInt32LittleEndian(from[16..]),
             pages,
-            BinaryPrimitives.ReadUInt32LittleEndian(from[8..]));
+            BinaryPrimitives.ReadUInt32LittleEndian(from[8..])
+        );
     }
 
     private long Offset(uint frame) => LogHeader + ((frame - 1L) * (PageSize + FrameHeader.Size));
@@ -273,7 +284,12 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     {
         const int SetLock = 6;
         const int WriteLock = 120;
-        var range = new Range { Kind = kind, Start = WriteLock, Length = 1 };
+        var range = new Range
+        {
+            Kind = kind,
+            Start = WriteLock,
+            Length = 1,
+        };
         return Linux.Call(SystemCall.FileControl, _shared, SetLock, (nint)(&range)) == 0;
     }
 
@@ -282,7 +298,12 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     private bool SetSharedLock(bool isLocked)
     {
         const int SetDescriptionLock = 37;
-        var range = new Range { Kind = isLocked ? (short)0 : (short)2, Start = 0x40000002, Length = 510 };
+        var range = new Range
+        {
+            Kind = isLocked ? (short)0 : (short)2,
+            Start = 0x40000002,
+            Length = 510,
+        };
         return Linux.Call(SystemCall.FileControl, _main, SetDescriptionLock, (nint)(&range)) == 0;
     }
 

@@ -30,7 +30,8 @@ internal static class PhysicalPath
                 else if (name is not ("" or "."))
                 {
                     string next = Path.Join(resolved, name);
-                    resolved = new FileInfo(next).LinkTarget is not { } target ? next
+                    resolved =
+                        new FileInfo(next).LinkTarget is not { } target ? next
                         : ++links <= LinksMax ? Follow(resolved, target)
                         : throw new IOException($"{path} can't be opened: it has too many levels of symbolic links.");
                 }

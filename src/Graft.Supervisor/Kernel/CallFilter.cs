@@ -34,7 +34,12 @@ internal sealed unsafe class CallFilter
 
         // These queue writes in memory, where no filter sees them. Programs fall back to ordinary system calls.
         SystemCall[] unsupported =
-            [SystemCall.AsyncSetup, SystemCall.RingSetup, SystemCall.RingEnter, SystemCall.RingRegister];
+        [
+            SystemCall.AsyncSetup,
+            SystemCall.RingSetup,
+            SystemCall.RingEnter,
+            SystemCall.RingRegister,
+        ];
         foreach (SystemCall call in unsupported)
         {
             If((uint)call, Fail | Linux.NoSystemCall);
@@ -54,8 +59,12 @@ internal sealed unsafe class CallFilter
         For(SystemCall.OpenByHandle, () => AddOpen(2, Fail | Linux.NotPermitted));
         (SystemCall Call, int Descriptor)[] ifWatched =
         [
-            (SystemCall.WriteVector, 0), (SystemCall.SendFile, 0), (SystemCall.Splice, 2),
-            (SystemCall.CopyFileRange, 2), (SystemCall.Duplicate, 0), (SystemCall.Duplicate2, 0),
+            (SystemCall.WriteVector, 0),
+            (SystemCall.SendFile, 0),
+            (SystemCall.Splice, 2),
+            (SystemCall.CopyFileRange, 2),
+            (SystemCall.Duplicate, 0),
+            (SystemCall.Duplicate2, 0),
             (SystemCall.Duplicate3, 0),
         ];
         foreach ((SystemCall call, int descriptor) in ifWatched)
@@ -65,9 +74,19 @@ internal sealed unsafe class CallFilter
 
         SystemCall[] always =
         [
-            SystemCall.OpenAt2, SystemCall.Create, SystemCall.Truncate, SystemCall.FileTruncate, SystemCall.Unlink,
-            SystemCall.UnlinkAt, SystemCall.Rename, SystemCall.RenameAt, SystemCall.RenameAt2, SystemCall.Link,
-            SystemCall.LinkAt, SystemCall.Flush, SystemCall.FlushData,
+            SystemCall.OpenAt2,
+            SystemCall.Create,
+            SystemCall.Truncate,
+            SystemCall.FileTruncate,
+            SystemCall.Unlink,
+            SystemCall.UnlinkAt,
+            SystemCall.Rename,
+            SystemCall.RenameAt,
+            SystemCall.RenameAt2,
+            SystemCall.Link,
+            SystemCall.LinkAt,
+            SystemCall.Flush,
+            SystemCall.FlushData,
         ];
         foreach (SystemCall call in always)
         {
@@ -129,7 +148,8 @@ internal sealed unsafe class CallFilter
                 ? (int)listener
                 : throw new IOException(
                     $"The kernel doesn't let the supervisor watch the program's writes: {Linux.Describe(Linux.Error)}. "
-                    + "It takes Linux 5.5 or newer, and a container that allows seccomp notifications.");
+                        + "It takes Linux 5.5 or newer, and a container that allows seccomp notifications."
+                );
         }
     }
 
@@ -291,7 +311,15 @@ internal sealed unsafe class CallFilter
     private void LoadArgument(int place, bool isHigh = false) => Load(16 + (8 * place) + (isHigh ? 4 : 0));
 
     private void Add(Code code, uint value, byte yes = 0, byte no = 0) =>
-        _code.Add(new Instruction { Code = (ushort)code, Yes = yes, No = no, Value = value });
+        _code.Add(
+            new Instruction
+            {
+                Code = (ushort)code,
+                Yes = yes,
+                No = no,
+                Value = value,
+            }
+        );
 
     private struct Instruction
     {

@@ -36,8 +36,14 @@ internal static unsafe partial class Linux
     internal static int Error => Marshal.GetLastPInvokeError();
 
     internal static nint Call(
-        SystemCall call, nint a = 0, nint b = 0, nint c = 0, nint d = 0, nint e = 0, nint f = 0) =>
-        Invoke((nint)call, a, b, c, d, e, f);
+        SystemCall call,
+        nint a = 0,
+        nint b = 0,
+        nint c = 0,
+        nint d = 0,
+        nint e = 0,
+        nint f = 0
+    ) => Invoke((nint)call, a, b, c, d, e, f);
 
     /// <summary>Opens a file with close-on-exec, so that child processes do not inherit it.</summary>
     internal static int Open(string path, int flags)

@@ -21,12 +21,23 @@ internal static unsafe class PassedFiles
         const int NoSignal = 0x4000;
         byte* control = stackalloc byte[ControlSize];
         int length = HeaderSize + (files.Length * sizeof(int));
-        *(ControlHeader*)control = new ControlHeader { Length = length, Level = SocketLevel, Kind = Rights };
+        *(ControlHeader*)control = new ControlHeader
+        {
+            Length = length,
+            Level = SocketLevel,
+            Kind = Rights,
+        };
         files.CopyTo(new Span<int>(control + HeaderSize, CountMax));
         fixed (byte* start = bytes)
         {
             var piece = new Piece { Start = start, Length = bytes.Length };
-            var message = new Message { Pieces = &piece, Count = 1, Control = control, ControlLength = length };
+            var message = new Message
+            {
+                Pieces = &piece,
+                Count = 1,
+                Control = control,
+                ControlLength = length,
+            };
             return Linux.Call(SystemCall.SendMessage, socket, (nint)(&message), NoSignal);
         }
     }
@@ -48,9 +59,14 @@ internal static unsafe class PassedFiles
         {
             var piece = new Piece { Start = start, Length = bytes.Length };
             int room = HeaderSize + (files.Length * sizeof(int));
-            var message = new Message { Pieces = &piece, Count = 1, Control = control, ControlLength = room };
-            nint received = Linux.Call(
-                SystemCall.ReceiveMessage, socket, (nint)(&message), flags | CloseOnExecute);
+            var message = new Message
+            {
+                Pieces = &piece,
+                Count = 1,
+                Control = control,
+                ControlLength = room,
+            };
+            nint received = Linux.Call(SystemCall.ReceiveMessage, socket, (nint)(&message), flags | CloseOnExecute);
             if (received > 0 && message.ControlLength >= HeaderSize)
             {
                 int count = (int)(((ControlHeader*)control)->Length - HeaderSize) / sizeof(int);

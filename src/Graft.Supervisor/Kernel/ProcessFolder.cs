@@ -58,7 +58,7 @@ internal static unsafe class ProcessFolder
 
         while (folder >= 0 && Linux.Call(SystemCall.ReadFolder, folder, (nint)buffer, Size) is > 0 and nint length)
         {
-            for (var entries = new ReadOnlySpan<byte>(buffer, (int)length); !entries.IsEmpty;)
+            for (var entries = new ReadOnlySpan<byte>(buffer, (int)length); !entries.IsEmpty; )
             {
                 int size = BinaryPrimitives.ReadUInt16LittleEndian(entries[LengthOffset..]);
                 if (Utf8Parser.TryParse(entries[NameOffset..size], out int number, out _))
@@ -84,8 +84,11 @@ internal static unsafe class ProcessFolder
         WritePath(path, process, "/stat"u8);
 
         // The format is "12 (a name) S 1 ...", and the name may contain any character.
-        return Linux.TryReadStart(path, status)
+        return
+            Linux.TryReadStart(path, status)
             && status.LastIndexOf((byte)')') is > 0 and int end
-            && Utf8Parser.TryParse(status[(end + ") S ".Length)..], out int parent, out _) ? parent : 0;
+            && Utf8Parser.TryParse(status[(end + ") S ".Length)..], out int parent, out _)
+            ? parent
+            : 0;
     }
 }

@@ -17,8 +17,10 @@ internal static unsafe class TimeSlice
     internal static void Shorten()
     {
         Scheduling now = default;
-        if (Linux.Call(SystemCall.GetScheduling, 0, (nint)(&now), sizeof(Scheduling)) == 0
-            && now.Policy == OrdinaryPolicy)
+        if (
+            Linux.Call(SystemCall.GetScheduling, 0, (nint)(&now), sizeof(Scheduling)) == 0
+            && now.Policy == OrdinaryPolicy
+        )
         {
             now.Runtime = ShortestNanoseconds;
             _ = Linux.Call(SystemCall.SetScheduling, 0, (nint)(&now));

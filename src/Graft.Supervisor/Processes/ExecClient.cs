@@ -25,7 +25,8 @@ internal sealed class ExecClient(Socket connection) : IDisposable
         {
             throw new IOException(
                 $"The program runs as {name}. Only {name}{(own == Root ? "" : " and root")} may run commands beside it:"
-                + $" type sudo -u {name} in front of the same line.");
+                    + $" type sudo -u {name} in front of the same line."
+            );
         }
 
         connection.Send([(byte)ExecOutcome.Asked]);
@@ -36,10 +37,12 @@ internal sealed class ExecClient(Socket connection) : IDisposable
             throw new IOException($"It runs as {name}, who may not enter this directory. Type it in the program's.");
         }
 
-        return user == own ? launch : launch with
-        {
-            Variables = ProgramVariables.Join(launch.Variables, Launch.ReadOwnVariables()),
-        };
+        return user == own
+            ? launch
+            : launch with
+            {
+                Variables = ProgramVariables.Join(launch.Variables, Launch.ReadOwnVariables()),
+            };
     }
 
     /// <summary>

@@ -101,7 +101,8 @@ internal static class ExecRequest
         if (database is not null)
         {
             throw new IOException(
-                $"Its {place} is a file of the database {database}, which only SQLite may open. Use another file.");
+                $"Its {place} is a file of the database {database}, which only SQLite may open. Use another file."
+            );
         }
     }
 

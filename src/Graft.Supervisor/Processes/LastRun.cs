@@ -23,7 +23,8 @@ internal static class LastRun
             if (Stopwatch.GetTimestamp() > patience)
             {
                 throw new IOException(
-                    $"Process {left[0]} of the last run can't be ended. Nothing starts while it lives.");
+                    $"Process {left[0]} of the last run can't be ended. Nothing starts while it lives."
+                );
             }
 
             foreach (int process in left)

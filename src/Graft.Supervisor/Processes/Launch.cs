@@ -55,8 +55,12 @@ internal sealed record Launch(byte[][] Arguments, byte[][] Variables, int Direct
 
         return
         [
-            .. Encoding.Latin1.GetString(FindFolders()).Split(':').Select(
-                folder => (byte[])[.. Encoding.Latin1.GetBytes(folder.Length == 0 ? "." : folder), Slash, .. name]),
+            .. Encoding
+                .Latin1.GetString(FindFolders())
+                .Split(':')
+                .Select(folder =>
+                    (byte[])[.. Encoding.Latin1.GetBytes(folder.Length == 0 ? "." : folder), Slash, .. name]
+                ),
         ];
     }
 

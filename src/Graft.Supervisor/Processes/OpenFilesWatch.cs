@@ -89,10 +89,12 @@ internal sealed class OpenFilesWatch
         foreach (int descriptor in _descriptors)
         {
             ProcessFolder.WritePath(path, process, "/fd/"u8, descriptor);
-            if (Linux.TryExamine(path, isLink: true, out FileStatus link)
+            if (
+                Linux.TryExamine(path, isLink: true, out FileStatus link)
                 && link.IsOwnerWritable
                 && Linux.TryExamine(path, isLink: false, out FileStatus file)
-                && file is { Kind: FileKind.Regular, LinkCount: > 0, Length: > 0 })
+                && file is { Kind: FileKind.Regular, LinkCount: > 0, Length: > 0 }
+            )
             {
                 Inspect(process, descriptor, file.Identity, isOfRun);
             }

@@ -21,8 +21,12 @@ internal static class ProgramVariables
     private static bool IsOfUser(byte[] variable)
     {
         ReadOnlySpan<byte> name = NameOf(variable);
-        return name.SequenceEqual("HOME"u8) || name.SequenceEqual("USER"u8) || name.SequenceEqual("LOGNAME"u8)
-            || name.SequenceEqual("SHELL"u8) || name.SequenceEqual("MAIL"u8) || name.StartsWith("XDG_"u8);
+        return name.SequenceEqual("HOME"u8)
+            || name.SequenceEqual("USER"u8)
+            || name.SequenceEqual("LOGNAME"u8)
+            || name.SequenceEqual("SHELL"u8)
+            || name.SequenceEqual("MAIL"u8)
+            || name.StartsWith("XDG_"u8);
     }
 
     private static ReadOnlySpan<byte> NameOf(byte[] variable)

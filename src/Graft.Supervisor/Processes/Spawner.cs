@@ -21,8 +21,7 @@ internal static unsafe partial class Spawner
         byte** variables = Copy(launch.Variables);
         byte** programs = Copy(launch.FindPrograms());
         id = 0;
-        if (error == 0 && launch.Directory >= 0
-            && Linux.Call(SystemCall.ChangeDirectoryTo, launch.Directory) != 0)
+        if (error == 0 && launch.Directory >= 0 && Linux.Call(SystemCall.ChangeDirectoryTo, launch.Directory) != 0)
         {
             error = Linux.Error;
         }
@@ -50,7 +49,13 @@ internal static unsafe partial class Spawner
 
     // Like a shell, skips candidates that are not executable, and reports that error only if no other candidate works.
     private static int StartFirst(
-        byte** programs, byte* attributes, byte* actions, byte** arguments, byte** variables, out int id)
+        byte** programs,
+        byte* attributes,
+        byte* actions,
+        byte** arguments,
+        byte** variables,
+        out int id
+    )
     {
         const int NoDirectory = 20;
         int reason = Linux.NoEntry;
@@ -65,9 +70,10 @@ internal static unsafe partial class Spawner
 
             // An inaccessible PATH directory, such as one of root's, does not mean that the executable is there.
             ReadOnlySpan<byte> path = MemoryMarshal.CreateReadOnlySpanFromNullTerminated(*programs);
-            reason = error == Linux.AccessDenied && (isPath || Linux.TryExamine(path, isLink: false, out _))
-                ? error
-                : reason;
+            reason =
+                error == Linux.AccessDenied && (isPath || Linux.TryExamine(path, isLink: false, out _))
+                    ? error
+                    : reason;
         }
 
         return reason;
@@ -92,7 +98,8 @@ internal static unsafe partial class Spawner
         // An exec command gets a new session, because in that of graft run it could not read from the terminal of graft
         // exec.
         short session = launch.IsExecCommand ? NewSession : (short)0;
-        error |= SetDefaults(attributes, signals)
+        error |=
+            SetDefaults(attributes, signals)
             | SetFlags(attributes, (short)(SetDefaultSignals | SetSignalMask | session));
         for (int place = 0; place < launch.Files.Length; place++)
         {
@@ -121,7 +128,13 @@ internal static unsafe partial class Spawner
     [LibraryImport("libc", EntryPoint = "posix_spawn")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static partial int Spawn(
-        out int id, byte* file, byte* actions, byte* attributes, byte** arguments, byte** variables);
+        out int id,
+        byte* file,
+        byte* actions,
+        byte* attributes,
+        byte** arguments,
+        byte** variables
+    );
 
     [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_init")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

@@ -22,10 +22,12 @@ internal readonly record struct ExecReply(ExecOutcome Kind, int ExitCode, string
 
     /// <param name="bytes">All bytes received before the connection closed.</param>
     /// <exception cref="IOException">The connection closed without a response.</exception>
-    internal static ExecReply Decode(ReadOnlySpan<byte> bytes) => bytes.Length < HeadBytes
-        ? throw new IOException("The program was stopped, and with it this command.")
-        : new ExecReply(
-            (ExecOutcome)bytes[0],
-            BinaryPrimitives.ReadInt32LittleEndian(bytes[1..]),
-            Encoding.UTF8.GetString(bytes[HeadBytes..]));
+    internal static ExecReply Decode(ReadOnlySpan<byte> bytes) =>
+        bytes.Length < HeadBytes
+            ? throw new IOException("The program was stopped, and with it this command.")
+            : new ExecReply(
+                (ExecOutcome)bytes[0],
+                BinaryPrimitives.ReadInt32LittleEndian(bytes[1..]),
+                Encoding.UTF8.GetString(bytes[HeadBytes..])
+            );
 }

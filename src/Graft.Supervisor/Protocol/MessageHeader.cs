@@ -16,12 +16,14 @@ internal readonly record struct MessageHeader(int Length, byte Kind, byte Databa
     /// </summary>
     internal const ushort Yes = 1;
 
-    internal static MessageHeader Read(ReadOnlySpan<byte> from) => new(
-        BinaryPrimitives.ReadInt32LittleEndian(from),
-        from[4],
-        from[5],
-        BinaryPrimitives.ReadUInt16LittleEndian(from[6..]),
-        BinaryPrimitives.ReadUInt64LittleEndian(from[8..]));
+    internal static MessageHeader Read(ReadOnlySpan<byte> from) =>
+        new(
+            BinaryPrimitives.ReadInt32LittleEndian(from),
+            from[4],
+            from[5],
+            BinaryPrimitives.ReadUInt16LittleEndian(from[6..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(from[8..])
+        );
 
     internal void Write(Span<byte> to)
     {

@@ -27,7 +27,8 @@ internal sealed partial class Applier
                 // The entry passed its checksum, so every node has these same bytes. A different version must have
                 // written them.
                 throw new InvalidDataException(
-                    $"Entry {entry.Id} was written by a newer program; this one can't apply it. Update this node.");
+                    $"Entry {entry.Id} was written by a newer program; this one can't apply it. Update this node."
+                );
             }
 
             if (_toSkip.Count > 0 && envelope.Form == WriteForm.Command && _toSkip.Contains(entry.Id.Index))
@@ -45,8 +46,10 @@ internal sealed partial class Applier
                 await CommitAsync(work, work.Outcomes.Count > 0 ? work.Entries[work.Outcomes.Count - 1].Id : Applied);
             }
 
-            if (envelope.Form != WriteForm.Command
-                || (_staged.Has(envelope.Session, envelope.Sequence) && !Planted.AnswersReadTooEarly))
+            if (
+                envelope.Form != WriteForm.Command
+                || (_staged.Has(envelope.Session, envelope.Sequence) && !Planted.AnswersReadTooEarly)
+            )
             {
                 // Apply the staged batch first: this entry may repeat one of its commands or depend on the resulting
                 // state.
@@ -75,8 +78,12 @@ internal sealed partial class Applier
                 await CommitAsync(work, entry.Id);
             }
 
-            if (envelope.Form == WriteForm.CompareStates && entry.Id.Index > ReplayedThrough
-                && entry.Id.Index > _reportedThrough && HasDigest)
+            if (
+                envelope.Form == WriteForm.CompareStates
+                && entry.Id.Index > ReplayedThrough
+                && entry.Id.Index > _reportedThrough
+                && HasDigest
+            )
             {
                 await CommitAsync(work, entry.Id);
                 await DigestAsync(entry.Id.Index);
@@ -164,13 +171,15 @@ internal sealed partial class Applier
                 break;
             case WriteForm.Command:
                 EntryEnvelope stamped = Planted.SessionsByOwnClock
-                    ? envelope with { SessionTicks = _queue.Now.Ticks }
+                    ? envelope with
+                    {
+                        SessionTicks = _queue.Now.Ticks,
+                    }
                     : envelope;
                 SessionVerdict verdict = State.Sessions.Check(entry.Index, stamped, out SessionAnswer earlier);
                 if (verdict == SessionVerdict.Apply)
                 {
-                    _staged.Add(
-                        new ResultSlot(work.Outcomes.Count, envelope.Session, envelope.Sequence), command, at);
+                    _staged.Add(new ResultSlot(work.Outcomes.Count, envelope.Session, envelope.Sequence), command, at);
                 }
                 else
                 {
@@ -187,12 +196,24 @@ internal sealed partial class Applier
             case WriteForm.KeepAlive:
                 outcome = State.Sessions.Touch(envelope)
                     ? outcome
-                    : outcome with { Refusal = RejectReason.SessionExpired };
+                    : outcome with
+                    {
+                        Refusal = RejectReason.SessionExpired,
+                    };
                 break;
             case WriteForm.Fence:
                 // This entry settles the outcome of the sequence number. No write still in flight can change it.
-                outcome = envelope.Session == 0 ? outcome with { Refusal = RejectReason.Fenced }
-                    : OutcomeOf(entry, State.Sessions.Check(entry.Index, envelope, out SessionAnswer fenced), fenced);
+                outcome =
+                    envelope.Session == 0
+                        ? outcome with
+                        {
+                            Refusal = RejectReason.Fenced,
+                        }
+                        : OutcomeOf(
+                            entry,
+                            State.Sessions.Check(entry.Index, envelope, out SessionAnswer fenced),
+                            fenced
+                        );
                 break;
             case WriteForm.CompareStates:
                 break;
@@ -219,8 +240,10 @@ internal sealed partial class Applier
 
                 break;
             case WriteForm.CreateGroup:
-                if (_context.Group == GroupRegistry.First
-                    && State.Groups.TryRecord(command.Span, out GroupId group, out Membership? members))
+                if (
+                    _context.Group == GroupRegistry.First
+                    && State.Groups.TryRecord(command.Span, out GroupId group, out Membership? members)
+                )
                 {
                     _rows?.MarkChanged(new StateKey(StateRowKind.Group, group.Value));
                     _host.GroupCreated(group, members, entry.Index);
@@ -233,8 +256,7 @@ internal sealed partial class Applier
 
                 break;
             case WriteForm.DeleteGroup:
-                if (_context.Group == GroupRegistry.First
-                    && State.Groups.TryDelete(command.Span, out GroupId deleted))
+                if (_context.Group == GroupRegistry.First && State.Groups.TryDelete(command.Span, out GroupId deleted))
                 {
                     _rows?.MarkChanged(new StateKey(StateRowKind.Group, deleted.Value));
                     _host.GroupCreated(deleted, Membership.Empty, entry.Index);
@@ -264,15 +286,18 @@ internal sealed partial class Applier
 
     private static EntryOutcome OutcomeOf(EntryId entry, SessionVerdict verdict, in SessionAnswer earlier) =>
         verdict switch
-    {
-        SessionVerdict.Answered => new EntryOutcome(entry, RejectReason.None, earlier.Index, earlier.Answer),
-        SessionVerdict.TooLarge => new EntryOutcome(entry, RejectReason.TooLarge, earlier.Index, default),
-        SessionVerdict.Forgotten => new EntryOutcome(entry, RejectReason.AnswerForgotten, entry.Index, default),
-        SessionVerdict.Fenced =>
-            new EntryOutcome(
-                entry, Planted.FencedTakenForDone ? RejectReason.None : RejectReason.Fenced, entry.Index, default),
-        _ => new EntryOutcome(entry, RejectReason.SessionExpired, entry.Index, default),
-    };
+        {
+            SessionVerdict.Answered => new EntryOutcome(entry, RejectReason.None, earlier.Index, earlier.Answer),
+            SessionVerdict.TooLarge => new EntryOutcome(entry, RejectReason.TooLarge, earlier.Index, default),
+            SessionVerdict.Forgotten => new EntryOutcome(entry, RejectReason.AnswerForgotten, entry.Index, default),
+            SessionVerdict.Fenced => new EntryOutcome(
+                entry,
+                Planted.FencedTakenForDone ? RejectReason.None : RejectReason.Fenced,
+                entry.Index,
+                default
+            ),
+            _ => new EntryOutcome(entry, RejectReason.SessionExpired, entry.Index, default),
+        };
 
     private async ValueTask FlushAsync(ApplyWork work)
     {
@@ -287,8 +312,10 @@ internal sealed partial class Applier
         for (int i = 0; i < _staged.Batch.Count; i++)
         {
             (int position, ulong session, ulong sequence) = _staged.Places[i];
-            EntryOutcome outcome = work.Outcomes[position] with { Answer = _staged.Batch.AnswerAt(
-                Planted.FirstAnswerForAll ? 0 : i) };
+            EntryOutcome outcome = work.Outcomes[position] with
+            {
+                Answer = _staged.Batch.AnswerAt(Planted.FirstAnswerForAll ? 0 : i),
+            };
             work.Outcomes[position] = outcome;
             if (session != 0)
             {

@@ -80,7 +80,8 @@ internal sealed partial class Applier
                 // time.
                 _host.ReportNotice(
                     $"The state of {_context.Group} has entry {skipped}, which the log says to pass over. That "
-                    + $"couldn't be written down, and a restart may forget it. {failure}");
+                        + $"couldn't be written down, and a restart may forget it. {failure}"
+                );
             }
 
             _host.SkipReached(skipped, isMissed);
@@ -97,8 +98,10 @@ internal sealed partial class Applier
     }
 
     private bool IsAppliedAlone(LogIndex entry) =>
-        _rebuilding is { } rebuilding && rebuilding.Alone != LogIndex.Zero && entry.Next >= rebuilding.Alone
-            && entry <= rebuilding.Whole;
+        _rebuilding is { } rebuilding
+        && rebuilding.Alone != LogIndex.Zero
+        && entry.Next >= rebuilding.Alone
+        && entry <= rebuilding.Whole;
 
     // Identifies the entries that the state machine was applying when it failed. A typed state machine reports the
     // exact command.
@@ -110,11 +113,17 @@ internal sealed partial class Applier
             return new ApplyHaltedException(_context.Group, Applied.Index.Next, $"{_machine}", cause);
         }
 
-        (int first, int last) = failure is CommandFailedException known ? (known.Position, known.Position)
+        (int first, int last) =
+            failure is CommandFailedException known ? (known.Position, known.Position)
             : failure.Data[PositionKey] is int position ? (position, position)
             : (0, _staged.Batch.Count - 1);
         return new ApplyHaltedException(
-            _context.Group, _staged.Batch.At(first).Index, _staged.Batch.At(last).Index, $"{_machine}", cause,
-            _disk is null ? null : Applied.Index.Next);
+            _context.Group,
+            _staged.Batch.At(first).Index,
+            _staged.Batch.At(last).Index,
+            $"{_machine}",
+            cause,
+            _disk is null ? null : Applied.Index.Next
+        );
     }
 }

@@ -161,8 +161,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         (_machine as IMachineStop)?.Abandon();
     }
 
-    private StatePosition Position => new(
-        Applied, _disk?.Durable ?? Always, State.Sessions.Clock, State.WallTicks);
+    private StatePosition Position => new(Applied, _disk?.Durable ?? Always, State.Sessions.Clock, State.WallTicks);
 
     private async Task RunAsync()
     {

@@ -66,8 +66,9 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
 
         if (!isTaken)
         {
-            read.TryFail(new OverloadedException(
-                $"{ReadsMax} reads wait for the state machine of {group} already.", RetryAfter));
+            read.TryFail(
+                new OverloadedException($"{ReadsMax} reads wait for the state machine of {group} already.", RetryAfter)
+            );
             return;
         }
 
@@ -123,10 +124,13 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
 
         foreach (PendingRead read in late)
         {
-            read.TryFail(new ReadFailedException(
-                RejectReason.TimedOut,
-                $"The state machine of {group} didn't answer in "
-                + $"time.{(disk is { IsDiskFull: true } ? " Its disk is full." : "")}"));
+            read.TryFail(
+                new ReadFailedException(
+                    RejectReason.TimedOut,
+                    $"The state machine of {group} didn't answer in "
+                        + $"time.{(disk is { IsDiskFull: true } ? " Its disk is full." : "")}"
+                )
+            );
         }
 
         if (isCommitDue)
@@ -281,8 +285,12 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
 
         foreach (PendingRead read in asked)
         {
-            read.TryFail(new ReadFailedException(
-                RejectReason.Stopping, $"{group} has stopped, and its state machine didn't answer."));
+            read.TryFail(
+                new ReadFailedException(
+                    RejectReason.Stopping,
+                    $"{group} has stopped, and its state machine didn't answer."
+                )
+            );
         }
     }
 }

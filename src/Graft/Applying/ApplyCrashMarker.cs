@@ -110,8 +110,19 @@ internal sealed class ApplyCrashMarker
     /// </summary>
     internal static ulong ProgramOf(IStateMachine machine)
     {
-        Module?[] modules = [typeof(ApplyCrashMarker).Module, machine.GetType().Module, Assembly.GetEntryAssembly()?.ManifestModule];
-        string text = string.Join(' ', modules.Select(static module => module?.ModuleVersionId.ToString()).Append(Environment.Version.ToString()).Append($"{machine}"));
+        Module?[] modules =
+        [
+            typeof(ApplyCrashMarker).Module,
+            machine.GetType().Module,
+            Assembly.GetEntryAssembly()?.ManifestModule,
+        ];
+        string text = string.Join(
+            ' ',
+            modules
+                .Select(static module => module?.ModuleVersionId.ToString())
+                .Append(Environment.Version.ToString())
+                .Append($"{machine}")
+        );
         return unchecked((ulong)StateDigest.Of(Encoding.UTF8.GetBytes(text)));
     }
 
@@ -213,8 +224,12 @@ internal sealed class ApplyCrashMarker
             }
 
             _file = _disk.Open(_path, DiskAccess.ReadWrite);
-            if (_file.Read(_bytes, 0) < Size || !_bytes.AsSpan().StartsWith(Magic)
-                || BinaryPrimitives.ReadUInt32LittleEndian(_bytes.AsSpan(Size - sizeof(uint))) != Crc32C.Of(_bytes.AsSpan(0, Size - sizeof(uint))))
+            if (
+                _file.Read(_bytes, 0) < Size
+                || !_bytes.AsSpan().StartsWith(Magic)
+                || BinaryPrimitives.ReadUInt32LittleEndian(_bytes.AsSpan(Size - sizeof(uint)))
+                    != Crc32C.Of(_bytes.AsSpan(0, Size - sizeof(uint)))
+            )
             {
                 return true;
             }
@@ -248,7 +263,8 @@ internal sealed class ApplyCrashMarker
 
     private static ReadOnlySpan<byte> Magic => "GRAFTAP2"u8;
 
-    private ulong Word(int position) => BinaryPrimitives.ReadUInt64LittleEndian(_bytes.AsSpan(position * sizeof(ulong)));
+    private ulong Word(int position) =>
+        BinaryPrimitives.ReadUInt64LittleEndian(_bytes.AsSpan(position * sizeof(ulong)));
 
     private void Save()
     {
@@ -258,13 +274,25 @@ internal sealed class ApplyCrashMarker
         }
 
         Magic.CopyTo(_bytes);
-        ReadOnlySpan<ulong> words = [_program, _inProgress.Term.Value, _inProgress.Index.Value, _suspect.Term.Value, _suspect.Index.Value, _crashes, (ulong)_startedAt];
+        ReadOnlySpan<ulong> words =
+        [
+            _program,
+            _inProgress.Term.Value,
+            _inProgress.Index.Value,
+            _suspect.Term.Value,
+            _suspect.Index.Value,
+            _crashes,
+            (ulong)_startedAt,
+        ];
         for (int i = 0; i < words.Length; i++)
         {
             BinaryPrimitives.WriteUInt64LittleEndian(_bytes.AsSpan((i + 1) * sizeof(ulong)), words[i]);
         }
 
-        BinaryPrimitives.WriteUInt32LittleEndian(_bytes.AsSpan(Size - sizeof(uint)), Crc32C.Of(_bytes.AsSpan(0, Size - sizeof(uint))));
+        BinaryPrimitives.WriteUInt32LittleEndian(
+            _bytes.AsSpan(Size - sizeof(uint)),
+            Crc32C.Of(_bytes.AsSpan(0, Size - sizeof(uint)))
+        );
         try
         {
             _file ??= _disk.Open(_path, DiskAccess.Create);

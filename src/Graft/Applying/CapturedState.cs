@@ -9,4 +9,9 @@ namespace Graft;
 /// <param name="Head">The node's own system state, encoded.</param>
 /// <param name="Image">The state machine's state.</param>
 /// <param name="GapEnd">The index at which the state continues after a gap, or null if there is no gap.</param>
-internal sealed record CapturedState(StatePosition Position, ReadOnlyMemory<byte> Head, IStateImage Image, LogIndex? GapEnd = null);
+internal sealed record CapturedState(
+    StatePosition Position,
+    ReadOnlyMemory<byte> Head,
+    IStateImage Image,
+    LogIndex? GapEnd = null
+);

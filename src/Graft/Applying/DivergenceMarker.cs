@@ -61,7 +61,10 @@ internal sealed class DivergenceMarker(IDisk disk, GroupId group)
         byte[] note = new byte[Size];
         Magic.CopyTo(note);
         BinaryPrimitives.WriteUInt64LittleEndian(note.AsSpan(Magic.Length), beyond.Value);
-        BinaryPrimitives.WriteUInt32LittleEndian(note.AsSpan(Size - sizeof(uint)), Crc32C.Of(note.AsSpan(0, Size - sizeof(uint))));
+        BinaryPrimitives.WriteUInt32LittleEndian(
+            note.AsSpan(Size - sizeof(uint)),
+            Crc32C.Of(note.AsSpan(0, Size - sizeof(uint)))
+        );
         try
         {
             // A torn marker still counts, so no temporary file and rename are needed.
@@ -106,8 +109,11 @@ internal sealed class DivergenceMarker(IDisk disk, GroupId group)
 
         using IDiskFile file = disk.Open(_path, DiskAccess.Read);
         byte[] note = new byte[Size];
-        return file.Read(note, 0) == Size && note.AsSpan().StartsWith(Magic)
-            && BinaryPrimitives.ReadUInt32LittleEndian(note.AsSpan(Size - sizeof(uint))) == Crc32C.Of(note.AsSpan(0, Size - sizeof(uint)))
+        return
+            file.Read(note, 0) == Size
+            && note.AsSpan().StartsWith(Magic)
+            && BinaryPrimitives.ReadUInt32LittleEndian(note.AsSpan(Size - sizeof(uint)))
+                == Crc32C.Of(note.AsSpan(0, Size - sizeof(uint)))
             ? new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(note.AsSpan(Magic.Length)))
             : LogIndex.Zero;
     }

@@ -10,7 +10,5 @@ internal sealed class EmptyImage : IStateImage
 
     public ValueTask WriteAsync(Stream image, CancellationToken cancellation) => default;
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 }

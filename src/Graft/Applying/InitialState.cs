@@ -22,8 +22,7 @@ internal sealed class InitialState(IStateMachine machine)
 #pragma warning disable CA1031 // It can't snapshot an empty state, so recovery needs a restart.
         catch (Exception refusal) when (refusal is not InvariantViolationException)
 #pragma warning restore CA1031
-        {
-        }
+        { }
     }
 
     private async Task KeepAsync(IStateImage image)
@@ -40,8 +39,7 @@ internal sealed class InitialState(IStateMachine machine)
 #pragma warning disable CA1031 // As above.
         catch (Exception refusal) when (refusal is not InvariantViolationException)
 #pragma warning restore CA1031
-        {
-        }
+        { }
     }
 
     /// <summary>Restores the state machine from the copy.</summary>

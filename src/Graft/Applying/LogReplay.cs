@@ -62,7 +62,11 @@ internal sealed class LogReplay : IAsyncDisposable
     /// The state machine failed to restore the state, for example because the snapshot is corrupt.
     /// </exception>
     internal static async Task<LogReplay> BeginAsync(
-        IStateMachine machine, MachineContext context, SnapshotReader? snapshot = null, ReplayOptions? options = null)
+        IStateMachine machine,
+        MachineContext context,
+        SnapshotReader? snapshot = null,
+        ReplayOptions? options = null
+    )
     {
         ArgumentNullException.ThrowIfNull(machine);
         ArgumentNullException.ThrowIfNull(context);
@@ -71,7 +75,8 @@ internal sealed class LogReplay : IAsyncDisposable
             throw new ArgumentException(
                 $"The snapshot is of {found.Group} of cluster {found.Cluster}, and not of {context.Group} of cluster "
                     + $"{context.Cluster}.",
-                nameof(snapshot));
+                nameof(snapshot)
+            );
         }
 
         var replay = new LogReplay(machine, context, options ?? new ReplayOptions());
@@ -99,7 +104,10 @@ internal sealed class LogReplay : IAsyncDisposable
         if (snapshot is not null)
         {
             var restore = new RestoreRequest(
-                snapshot.Snapshot.Last, new SnapshotContentReader(snapshot), IsWithoutMachine: false);
+                snapshot.Snapshot.Last,
+                new SnapshotContentReader(snapshot),
+                IsWithoutMachine: false
+            );
             Reach(await _host.RequestAsync(() => _applier.Submit(restore)));
         }
 
@@ -107,7 +115,8 @@ internal sealed class LogReplay : IAsyncDisposable
         {
             throw new InvalidDataException(
                 $"The replay is to stop earlier than the state that it begins with, which has entry {Applied.Index} "
-                    + $"and the time {Time:u}. Begin with an older snapshot.");
+                    + $"and the time {Time:u}. Begin with an older snapshot."
+            );
         }
 
         HasStopped = Applied.Index == _options.Through;
@@ -129,7 +138,8 @@ internal sealed class LogReplay : IAsyncDisposable
     internal static LogIndex? SkippedBy(in StoredEntry entry) =>
         entry is { Kind: EntryKind.Command, IsHeaderOnly: false }
         && EntryEnvelope.TryRead(entry.Payload, out EntryEnvelope envelope, out ReadOnlyMemory<byte> command)
-        && envelope.Form == WriteForm.SkipEntry && SkipCommand.TryRead(command.Span, out LogIndex skipped)
+        && envelope.Form == WriteForm.SkipEntry
+        && SkipCommand.TryRead(command.Span, out LogIndex skipped)
         && skipped < entry.Id.Index
             ? skipped
             : null;
@@ -203,8 +213,8 @@ internal sealed class LogReplay : IAsyncDisposable
                 break;
             }
 
-            HasStopped = entry.Id.Index > _options.Through
-                || EntryText.TimeOf(entry.Kind, entry.Payload) > _options.Until;
+            HasStopped =
+                entry.Id.Index > _options.Through || EntryText.TimeOf(entry.Kind, entry.Payload) > _options.Until;
             if (HasStopped)
             {
                 break;
@@ -247,6 +257,8 @@ internal sealed class LogReplay : IAsyncDisposable
         (Applied, Time) = (position.Applied, DateTimeOffset.UnixEpoch.AddTicks(position.LogTime));
 
     private static InvalidDataException HasSkipped(LogIndex entry) =>
-        new($"The state has entry {entry}, which the log says to pass over. Begin with an older snapshot, and name the "
-            + $"entry in {nameof(ReplayOptions)}.{nameof(ReplayOptions.Skipped)}.");
+        new(
+            $"The state has entry {entry}, which the log says to pass over. Begin with an older snapshot, and name the "
+                + $"entry in {nameof(ReplayOptions)}.{nameof(ReplayOptions.Skipped)}."
+        );
 }

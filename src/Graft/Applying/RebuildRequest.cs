@@ -14,4 +14,10 @@ namespace Graft;
 /// if it is already known.
 /// </param>
 /// <param name="FromNothing">True if there is no snapshot.</param>
-internal sealed record RebuildRequest(ApplyHaltedException Why, LogIndex Whole, LogIndex Skip, LogIndex Alone, bool FromNothing);
+internal sealed record RebuildRequest(
+    ApplyHaltedException Why,
+    LogIndex Whole,
+    LogIndex Skip,
+    LogIndex Alone,
+    bool FromNothing
+);

@@ -30,7 +30,8 @@ internal readonly record struct DigestReport(LogIndex Entry, NodeId Node, UInt12
             ? new DigestReport(
                 new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes)),
                 new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..])),
-                BinaryPrimitives.ReadUInt128LittleEndian(bytes[16..]))
+                BinaryPrimitives.ReadUInt128LittleEndian(bytes[16..])
+            )
             : default;
         return isWhole;
     }

@@ -13,7 +13,9 @@ internal sealed class DigestTally
     // be compared with.
     private const int EntriesKept = 4;
 
-    private readonly SortedDictionary<LogIndex, SortedDictionary<NodeId, UInt128>> _reports = new(Comparer<LogIndex>.Default);
+    private readonly SortedDictionary<LogIndex, SortedDictionary<NodeId, UInt128>> _reports = new(
+        Comparer<LogIndex>.Default
+    );
 
     /// <summary>Records a node's digest of its state after an entry.</summary>
     internal void Add(LogIndex entry, NodeId node, UInt128 digest)
@@ -70,7 +72,14 @@ internal sealed class DigestTally
 
     /// <summary>Returns a human-readable list of the digest that each node reported.</summary>
     internal string Describe(LogIndex entry) =>
-        string.Join("; ", _reports[entry].GroupBy(static report => report.Value).Select(static group => $"{string.Join(", ", group.Select(static report => report.Key))} {(group.Count() == 1 ? "has" : "have")} {group.Key:x32}"));
+        string.Join(
+            "; ",
+            _reports[entry]
+                .GroupBy(static report => report.Value)
+                .Select(static group =>
+                    $"{string.Join(", ", group.Select(static report => report.Key))} {(group.Count() == 1 ? "has" : "have")} {group.Key:x32}"
+                )
+        );
 
     // Witnesses count as voters although they never report, so that a majority here is also a commit quorum.
     private static UInt128? MajorityOf(SortedDictionary<NodeId, UInt128> reports, Membership members)

@@ -24,7 +24,13 @@ internal sealed class SimulatedLogQueue : Actor, ILogQueue, IDeadline
     private Instant _idleAt = Instant.Never;
     private bool _isClosed;
 
-    internal SimulatedLogQueue(WriteAheadLog log, LogWriterOptions options, NodeScheduler scheduler, INodeFailure failure, DeadlineQueue deadlines)
+    internal SimulatedLogQueue(
+        WriteAheadLog log,
+        LogWriterOptions options,
+        NodeScheduler scheduler,
+        INodeFailure failure,
+        DeadlineQueue deadlines
+    )
         : base(scheduler, failure)
     {
         (_writer, _deadlines) = (new BatchWriter(log, options, deadlines.Time), deadlines);

@@ -30,7 +30,14 @@ namespace Graft;
 /// <param name="AnsweredBelow">The session's cached responses below this sequence number may be discarded.</param>
 /// <param name="SessionTicks">The session clock.</param>
 internal readonly record struct EntryEnvelope(
-    WriteForm Form, long WallTicks, ulong Seed, ulong Session, ulong Sequence, ulong AnsweredBelow, long SessionTicks)
+    WriteForm Form,
+    long WallTicks,
+    ulong Seed,
+    ulong Session,
+    ulong Sequence,
+    ulong AnsweredBelow,
+    long SessionTicks
+)
 {
     private const int HeaderSize = 18;
     private const int SessionSize = 32;
@@ -66,11 +73,19 @@ internal readonly record struct EntryEnvelope(
 
     /// <summary>Parses the output of <see cref="Write"/>. Never throws.</summary>
     /// <returns>False if the bytes are not an envelope that this version recognizes.</returns>
-    internal static bool TryRead(ReadOnlyMemory<byte> payload, out EntryEnvelope envelope, out ReadOnlyMemory<byte> command)
+    internal static bool TryRead(
+        ReadOnlyMemory<byte> payload,
+        out EntryEnvelope envelope,
+        out ReadOnlyMemory<byte> command
+    )
     {
         (envelope, command) = (default, default);
         ReadOnlySpan<byte> bytes = payload.Span;
-        if (bytes.Length < HeaderSize || bytes[0] is < (byte)WriteForm.Command or > (byte)WriteForm.SkipEntry || bytes[1] > (HasSession | IsSingle))
+        if (
+            bytes.Length < HeaderSize
+            || bytes[0] is < (byte)WriteForm.Command or > (byte)WriteForm.SkipEntry
+            || bytes[1] > (HasSession | IsSingle)
+        )
         {
             return false;
         }
@@ -90,12 +105,14 @@ internal readonly record struct EntryEnvelope(
             hasSession ? BinaryPrimitives.ReadUInt64LittleEndian(session) : 0,
             hasSession ? BinaryPrimitives.ReadUInt64LittleEndian(session[8..]) : 0,
             hasSession ? BinaryPrimitives.ReadUInt64LittleEndian(session[16..]) : 0,
-            hasSession ? BinaryPrimitives.ReadInt64LittleEndian(session[24..]) : 0);
+            hasSession ? BinaryPrimitives.ReadInt64LittleEndian(session[24..]) : 0
+        );
         command = payload[head..];
         return bytes[1] == FlagsOf(hasSession, envelope.Session);
     }
 
     // The flag is redundant on purpose: a version without single-write sessions must halt here, rather than reject a
     // command that other nodes execute.
-    private static byte FlagsOf(bool hasSession, ulong session) => hasSession ? (byte)(HasSession | (SingleWrite.Is(session) ? IsSingle : 0)) : (byte)0;
+    private static byte FlagsOf(bool hasSession, ulong session) =>
+        hasSession ? (byte)(HasSession | (SingleWrite.Is(session) ? IsSingle : 0)) : (byte)0;
 }

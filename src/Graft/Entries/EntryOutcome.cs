@@ -11,4 +11,9 @@ namespace Graft;
 /// The index at which the command took effect. Earlier than the entry if the entry is a duplicate.
 /// </param>
 /// <param name="Answer">The state machine's result.</param>
-internal readonly record struct EntryOutcome(EntryId Entry, RejectReason Refusal, LogIndex Index, ReadOnlyMemory<byte> Answer);
+internal readonly record struct EntryOutcome(
+    EntryId Entry,
+    RejectReason Refusal,
+    LogIndex Index,
+    ReadOnlyMemory<byte> Answer
+);

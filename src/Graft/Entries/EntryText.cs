@@ -13,7 +13,11 @@ public static class EntryText
     /// <param name="kind">The kind of entry.</param>
     /// <param name="payload">The entry's payload as stored in the log.</param>
     /// <param name="describe">A function that describes one of the application's commands.</param>
-    public static string Describe(EntryKind kind, ReadOnlyMemory<byte> payload, Func<ReadOnlyMemory<byte>, string> describe)
+    public static string Describe(
+        EntryKind kind,
+        ReadOnlyMemory<byte> payload,
+        Func<ReadOnlyMemory<byte>, string> describe
+    )
     {
         ArgumentNullException.ThrowIfNull(describe);
         if (kind == EntryKind.NoOp)
@@ -23,7 +27,9 @@ public static class EntryText
 
         if (kind == EntryKind.Membership)
         {
-            return MembershipCodec.TryRead(payload.Span, out Membership members, out _) ? $"members: {members}" : "members, in a form that isn't known here";
+            return MembershipCodec.TryRead(payload.Span, out Membership members, out _)
+                ? $"members: {members}"
+                : "members, in a form that isn't known here";
         }
 
         if (!EntryEnvelope.TryRead(payload, out EntryEnvelope envelope, out ReadOnlyMemory<byte> command))
@@ -42,7 +48,8 @@ public static class EntryText
                 $"{new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(command.Span))} is reached at {Encoding.UTF8.GetString(command.Span[8..])}",
             WriteForm.CompareStates => "nodes compare their states",
             WriteForm.ReportDigest => "a node says what its state comes to",
-            WriteForm.SkipEntry when SkipCommand.TryRead(command.Span, out LogIndex skipped) => $"entry {skipped} is passed over",
+            WriteForm.SkipEntry when SkipCommand.TryRead(command.Span, out LogIndex skipped) =>
+                $"entry {skipped} is passed over",
             _ => envelope.Form.ToString(),
         };
     }
@@ -52,7 +59,9 @@ public static class EntryText
     /// timestamp.
     /// </summary>
     public static DateTimeOffset? TimeOf(EntryKind kind, ReadOnlyMemory<byte> payload) =>
-        kind == EntryKind.Command && EntryEnvelope.TryRead(payload, out EntryEnvelope envelope, out _) && envelope.WallTicks is > 0 and < 2_500_000_000_000_000_000
+        kind == EntryKind.Command
+        && EntryEnvelope.TryRead(payload, out EntryEnvelope envelope, out _)
+        && envelope.WallTicks is > 0 and < 2_500_000_000_000_000_000
             ? DateTimeOffset.UnixEpoch.AddTicks(envelope.WallTicks)
             : null;
 }

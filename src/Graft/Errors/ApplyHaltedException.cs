@@ -14,15 +14,27 @@ namespace Graft;
 /// </remarks>
 public sealed class ApplyHaltedException : GraftException
 {
-    private const string Resume = "Nothing is skipped: remove the cause and start the node again, and it goes on from there.";
+    private const string Resume =
+        "Nothing is skipped: remove the cause and start the node again, and it goes on from there.";
 
     /// <summary>Creates an exception for a failure that was not caused by an entry.</summary>
     internal ApplyHaltedException(GroupId group, LogIndex index, string machine, Exception cause)
-        : base($"{group} applies nothing from entry {index} on: its state machine {machine} failed. {Sentence(cause)} {Resume}", cause) => (Group, Index) = (group, index);
+        : base(
+            $"{group} applies nothing from entry {index} on: its state machine {machine} failed. {Sentence(cause)} {Resume}",
+            cause
+        ) => (Group, Index) = (group, index);
 
     /// <summary>Creates an exception for a failure in one of a range of entries.</summary>
-    internal ApplyHaltedException(GroupId group, LogIndex first, LogIndex last, string machine, Exception cause, LogIndex? onDisk)
-        : base(Describe(group, first, last, machine, cause, onDisk), cause) => (Group, Index, FirstSuspect, LastSuspect) = (group, onDisk ?? first, first, last);
+    internal ApplyHaltedException(
+        GroupId group,
+        LogIndex first,
+        LogIndex last,
+        string machine,
+        Exception cause,
+        LogIndex? onDisk
+    )
+        : base(Describe(group, first, last, machine, cause, onDisk), cause) =>
+        (Group, Index, FirstSuspect, LastSuspect) = (group, onDisk ?? first, first, last);
 
     internal ApplyHaltedException(GroupId group, LogIndex index, string why)
         : base($"{group} applies nothing from entry {index} on. {why}") => (Group, Index) = (group, index);
@@ -45,17 +57,28 @@ public sealed class ApplyHaltedException : GraftException
     /// </summary>
     internal LogIndex LastSuspect { get; init; }
 
-    private static string Describe(GroupId group, LogIndex first, LogIndex last, string machine, Exception cause, LogIndex? onDisk)
+    private static string Describe(
+        GroupId group,
+        LogIndex first,
+        LogIndex last,
+        string machine,
+        Exception cause,
+        LogIndex? onDisk
+    )
     {
         string where = first == last ? $"at entry {first}" : $"in entries {first} to {last}";
-        string failed = $"{group} applies nothing from entry {onDisk ?? first} on: its state machine {machine} failed {where}. {Sentence(cause)}";
-        return cause is UnknownCommandException ? $"{failed} It goes on by itself then. If the newer program was given up for good, {Skip(first)}"
+        string failed =
+            $"{group} applies nothing from entry {onDisk ?? first} on: its state machine {machine} failed {where}. {Sentence(cause)}";
+        return cause is UnknownCommandException
+                ? $"{failed} It goes on by itself then. If the newer program was given up for good, {Skip(first)}"
             : first != last ? $"{failed} {Resume} If it fails at the same entry each time, correct the state machine."
             : $"{failed} {Resume} If it fails at the same entry each time, correct the state machine. If no version of it can apply the entry, {Skip(first)}";
     }
 
     // Ends the application's message with punctuation, because more text follows it.
-    private static string Sentence(Exception cause) => cause.Message is [.., '.' or '!' or '?' or ')'] or "" ? cause.Message : $"{cause.Message}.";
+    private static string Sentence(Exception cause) =>
+        cause.Message is [.., '.' or '!' or '?' or ')'] or "" ? cause.Message : $"{cause.Message}.";
 
-    private static string Skip(LogIndex entry) => $"'graft log skip {entry}' has all nodes go on without it. More: 'graft help crash-loop'.";
+    private static string Skip(LogIndex entry) =>
+        $"'graft log skip {entry}' has all nodes go on without it. More: 'graft help crash-loop'.";
 }

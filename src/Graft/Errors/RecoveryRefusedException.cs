@@ -7,7 +7,5 @@ namespace Graft;
 public sealed class RecoveryRefusedException : GraftException
 {
     internal RecoveryRefusedException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 }

@@ -9,8 +9,10 @@ namespace Graft;
 public sealed class SupersededException : GraftException
 {
     internal SupersededException(NodeId by, Epoch own, Epoch other)
-        : base($"{by} belongs to epoch {other} of the cluster, this node to {own}: the cluster was recovered from a lost quorum without it. "
-            + "What it has may never be served or sent again. Wipe its data directory and let it join as a new node.") => (Own, Other) = (own, other);
+        : base(
+            $"{by} belongs to epoch {other} of the cluster, this node to {own}: the cluster was recovered from a lost quorum without it. "
+                + "What it has may never be served or sent again. Wipe its data directory and let it join as a new node."
+        ) => (Own, Other) = (own, other);
 
     /// <summary>Gets the epoch that this node belongs to.</summary>
     public Epoch Own { get; }

@@ -25,9 +25,10 @@ public readonly record struct ExternalAnswer(byte Status, ReadOnlyMemory<byte> O
     /// The response is empty, so it did not come from an external program. A non-empty response from another kind of
     /// state machine cannot be detected.
     /// </exception>
-    public static ExternalAnswer Read(ReadOnlyMemory<byte> answer) => answer.IsEmpty
-        ? throw new ArgumentException("The answer is empty, so it isn't a program's.", nameof(answer))
-        : new ExternalAnswer(answer.Span[0], answer[1..]);
+    public static ExternalAnswer Read(ReadOnlyMemory<byte> answer) =>
+        answer.IsEmpty
+            ? throw new ArgumentException("The answer is empty, so it isn't a program's.", nameof(answer))
+            : new ExternalAnswer(answer.Span[0], answer[1..]);
 
     internal static ExternalAnswer Refusal(byte status, string why) => new(status, Encoding.UTF8.GetBytes(why));
 

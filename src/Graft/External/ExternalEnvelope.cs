@@ -7,7 +7,13 @@ namespace Graft;
 /// </remarks>
 /// <param name="ReadCommand">Extracts the input from a command.</param>
 /// <param name="ReadQuery">Extracts the input from a query.</param>
-public sealed record ExternalEnvelope(Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>?> ReadCommand, Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>?> ReadQuery)
+public sealed record ExternalEnvelope(
+    Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>?> ReadCommand,
+    Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>?> ReadQuery
+)
 {
-    internal static readonly ExternalAnswer NotForPrograms = ExternalAnswer.Refusal(1, "This cluster's state machine is a program, which takes a text and nothing else.");
+    internal static readonly ExternalAnswer NotForPrograms = ExternalAnswer.Refusal(
+        1,
+        "This cluster's state machine is a program, which takes a text and nothing else."
+    );
 }

@@ -51,7 +51,8 @@ public sealed class ExternalOptions
         {
             throw new ArgumentException(
                 $"Timeout ({Timeout}) and OutputBytesMax ({OutputBytesMax}) must be above zero, and Id, if there is one, have from 1 to 256 characters.",
-                paramName: null);
+                paramName: null
+            );
         }
     }
 }

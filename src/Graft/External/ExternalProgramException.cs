@@ -7,14 +7,10 @@ namespace Graft;
 public sealed class ExternalProgramException : GraftException
 {
     internal ExternalProgramException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 
     internal ExternalProgramException(string message, Exception inner)
-        : base(message, inner)
-    {
-    }
+        : base(message, inner) { }
 
     /// <summary>Whether the program only timed out, so that its response may still arrive.</summary>
     internal bool IsLate { get; init; }

@@ -41,7 +41,9 @@ internal static class ExternalText
         }
 
         bytes = [];
-        return element.TryGetProperty(Base64, out JsonElement base64) && base64.ValueKind == JsonValueKind.String && base64.TryGetBytesFromBase64(out bytes!);
+        return element.TryGetProperty(Base64, out JsonElement base64)
+            && base64.ValueKind == JsonValueKind.String
+            && base64.TryGetBytesFromBase64(out bytes!);
     }
 
     /// <summary>Returns the length of the longest prefix that fits the limit without splitting a character.</summary>

@@ -10,7 +10,12 @@ namespace Graft;
 /// <remarks>
 /// Sends one request at a time and waits for its response. After a protocol violation, no further requests are sent.
 /// </remarks>
-internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? envelope = null) : IStateMachine, IDigest, IMachineStart, IMachineStop, IAsyncDisposable
+internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? envelope = null)
+    : IStateMachine,
+        IDigest,
+        IMachineStart,
+        IMachineStop,
+        IAsyncDisposable
 {
     internal const int Protocol = 1;
 
@@ -35,7 +40,11 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
             json.WriteString("node", context.Node.ToString());
             json.WriteNumber("group", context.Group.Value);
         });
-        if (!hello.RootElement.TryGetProperty("protocol", out JsonElement spoken) || !spoken.TryGetInt32(out int protocol) || protocol != Protocol)
+        if (
+            !hello.RootElement.TryGetProperty("protocol", out JsonElement spoken)
+            || !spoken.TryGetInt32(out int protocol)
+            || protocol != Protocol
+        )
         {
             throw Break($"it answers a hello of protocol {Protocol} with {hello.RootElement}");
         }
@@ -116,15 +125,23 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
             return ExternalEnvelope.NotForPrograms.Encode();
         }
 
-        using JsonDocument reply = await RequestAsync("query", json => ExternalText.Write(json, "data", data.Span), isQuestion: true, cancellation);
-        return AnswerIn(reply.RootElement.TryGetProperty("answer", out JsonElement answer) ? answer : reply.RootElement).Encode();
+        using JsonDocument reply = await RequestAsync(
+            "query",
+            json => ExternalText.Write(json, "data", data.Span),
+            isQuestion: true,
+            cancellation
+        );
+        return AnswerIn(reply.RootElement.TryGetProperty("answer", out JsonElement answer) ? answer : reply.RootElement)
+            .Encode();
     }
 
     public async ValueTask<IStateImage> CaptureAsync()
     {
         if (!_hasSnapshots)
         {
-            throw new NotSupportedException($"{host} takes no snapshots (it said so in its hello); its log stays whole.");
+            throw new NotSupportedException(
+                $"{host} takes no snapshots (it said so in its hello); its log stays whole."
+            );
         }
 
         var content = new MemoryStream();
@@ -134,7 +151,10 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
         for (bool isEnd = false; !isEnd; request = "")
         {
             using JsonDocument reply = await RequestAsync(request, static _ => { });
-            if (!ExternalText.TryRead(reply.RootElement, "chunk", out byte[] chunk, out bool isChunkText) || isText == !isChunkText)
+            if (
+                !ExternalText.TryRead(reply.RootElement, "chunk", out byte[] chunk, out bool isChunkText)
+                || isText == !isChunkText
+            )
             {
                 throw Break($"it gives no chunk of a snapshot, or one unlike those before: {Shorten(reply)}");
             }
@@ -191,7 +211,9 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
         }
 
         using JsonDocument reply = await RequestAsync("digest", static _ => { });
-        return StateDigest.Of(StateDigest.Of(Encoding.UTF8.GetBytes(Property(reply, "digest", JsonValueKind.String).GetString()!)));
+        return StateDigest.Of(
+            StateDigest.Of(Encoding.UTF8.GetBytes(Property(reply, "digest", JsonValueKind.String).GetString()!))
+        );
     }
 
     public void Abandon() => _program?.Kill();
@@ -202,7 +224,11 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
 
     // An empty operation reads the next line of the previous response.
     private async ValueTask<JsonDocument> RequestAsync(
-        string operation, Action<Utf8JsonWriter> write, bool isQuestion = false, CancellationToken cancellation = default)
+        string operation,
+        Action<Utf8JsonWriter> write,
+        bool isQuestion = false,
+        CancellationToken cancellation = default
+    )
     {
         if (_broken is { } broken)
         {
@@ -232,7 +258,8 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
 
             return reply;
         }
-        catch (Exception late) when (isQuestion && late is OperationCanceledException or ExternalProgramException { IsLate: true })
+        catch (Exception late)
+            when (isQuestion && late is OperationCanceledException or ExternalProgramException { IsLate: true })
         {
             // A query changes no state, so only its caller fails. The next request must still wait for the late
             // response.
@@ -272,10 +299,14 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
         }
         catch (JsonException malformed)
         {
-            throw Break($"it writes a line that isn't JSON: {Shorten(Encoding.UTF8.GetString(line.Span))} ({malformed.Message})");
+            throw Break(
+                $"it writes a line that isn't JSON: {Shorten(Encoding.UTF8.GetString(line.Span))} ({malformed.Message})"
+            );
         }
 
-        return document.RootElement.ValueKind == JsonValueKind.Object ? document : throw Break($"it writes a line that is no object: {Shorten(document)}");
+        return document.RootElement.ValueKind == JsonValueKind.Object
+            ? document
+            : throw Break($"it writes a line that is no object: {Shorten(document)}");
     }
 
     private JsonElement Property(JsonDocument reply, string name, JsonValueKind kind) =>
@@ -303,15 +334,19 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
             }
         }
 
-        throw Break($"it gives an answer that is neither a string, nor base64, nor an error: {Shorten(answer.GetRawText())}");
+        throw Break(
+            $"it gives an answer that is neither a string, nor base64, nor an error: {Shorten(answer.GetRawText())}"
+        );
     }
 
-    private ExternalProgramException Break(string what) => _broken = new ExternalProgramException($"{host} breaks the protocol: {what}.");
+    private ExternalProgramException Break(string what) =>
+        _broken = new ExternalProgramException($"{host} breaks the protocol: {what}.");
 
     // A MemoryStream never blocks, so write synchronously.
     private static void Append(MemoryStream content, byte[] chunk) => content.Write(chunk);
 
-    private static bool IsTrue(JsonElement element, string name) => element.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.True;
+    private static bool IsTrue(JsonElement element, string name) =>
+        element.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.True;
 
     private static string Shorten(JsonDocument reply) => Shorten(reply.RootElement.GetRawText());
 

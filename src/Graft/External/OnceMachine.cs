@@ -9,7 +9,10 @@ namespace Graft;
 /// A state machine backed by a program that is run once per command or query (docs/reference/external-machines.md).
 /// </summary>
 #pragma warning disable CA1001 // No timer or wait handle to dispose, and Abandon may come after shutdown.
-internal sealed class OnceMachine(IProgramHost host, ExternalOptions options) : IStateMachine, IMachineStart, IMachineStop
+internal sealed class OnceMachine(IProgramHost host, ExternalOptions options)
+    : IStateMachine,
+        IMachineStart,
+        IMachineStop
 #pragma warning restore CA1001
 {
     /// <summary>
@@ -26,7 +29,10 @@ internal sealed class OnceMachine(IProgramHost host, ExternalOptions options) : 
     // command.
     private const int StatusMax = 125;
 
-    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding Strict = new(
+        encoderShouldEmitUTF8Identifier: false,
+        throwOnInvalidBytes: true
+    );
 
     private readonly CancellationTokenSource _abandoned = new();
     private string _id = "";
@@ -42,7 +48,9 @@ internal sealed class OnceMachine(IProgramHost host, ExternalOptions options) : 
         ExternalAnswer begun = await EvaluateAsync(default, Init);
         if (begun.IsError)
         {
-            throw new ExternalProgramException($"{host} didn't begin (type {Init}): it ended with status {begun.Status}. {begun.Text}");
+            throw new ExternalProgramException(
+                $"{host} didn't begin (type {Init}): it ended with status {begun.Status}. {begun.Text}"
+            );
         }
     }
 
@@ -50,19 +58,35 @@ internal sealed class OnceMachine(IProgramHost host, ExternalOptions options) : 
     {
         for (int i = 0; i < batch.Count; i++)
         {
-            ReadOnlyMemory<byte>? command = options.Envelope is { } envelope ? envelope.ReadCommand(batch[i]) : batch[i];
-            batch.Answer(i, (command is { } data ? await EvaluateAsync(data, Command) : ExternalEnvelope.NotForPrograms).Encode());
+            ReadOnlyMemory<byte>? command = options.Envelope is { } envelope
+                ? envelope.ReadCommand(batch[i])
+                : batch[i];
+            batch.Answer(
+                i,
+                (command is { } data ? await EvaluateAsync(data, Command) : ExternalEnvelope.NotForPrograms).Encode()
+            );
         }
     }
 
-    public async ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
-        ((options.Envelope is { } envelope ? envelope.ReadQuery(query) : query) is { } data ? await EvaluateAsync(data, Query) : ExternalEnvelope.NotForPrograms).Encode();
+    public async ValueTask<ReadOnlyMemory<byte>> QueryAsync(
+        ReadOnlyMemory<byte> query,
+        CancellationToken cancellation
+    ) =>
+        (
+            (options.Envelope is { } envelope ? envelope.ReadQuery(query) : query) is { } data
+                ? await EvaluateAsync(data, Query)
+                : ExternalEnvelope.NotForPrograms
+        ).Encode();
 
     public ValueTask<IStateImage> CaptureAsync() =>
-        throw new NotSupportedException("A program that is run once for each evaluation takes no snapshots; its log stays whole.");
+        throw new NotSupportedException(
+            "A program that is run once for each evaluation takes no snapshots; its log stays whole."
+        );
 
     public ValueTask RestoreAsync(Stream image) =>
-        throw new NotSupportedException("A program that is run once for each evaluation can't take a snapshot's state. It was written by another state machine.");
+        throw new NotSupportedException(
+            "A program that is run once for each evaluation can't take a snapshot's state. It was written by another state machine."
+        );
 
     // If left running, the program would write to the state of the node's next incarnation.
     public void Abandon() => _abandoned.Cancel();
@@ -78,7 +102,10 @@ internal sealed class OnceMachine(IProgramHost host, ExternalOptions options) : 
         }
         catch (DecoderFallbackException)
         {
-            return ExternalAnswer.Refusal(1, "It isn't UTF-8 text, and a program that is run once for each evaluation takes nothing else.");
+            return ExternalAnswer.Refusal(
+                1,
+                "It isn't UTF-8 text, and a program that is run once for each evaluation takes nothing else."
+            );
         }
 
         // Measure without the ID, which differs between nodes: all nodes must reject the same commands.
@@ -90,7 +117,10 @@ internal sealed class OnceMachine(IProgramHost host, ExternalOptions options) : 
 
         if (encoded.WrittenCount > DataBytesMax)
         {
-            return ExternalAnswer.Refusal(1, $"It has {encoded.WrittenCount} bytes in JSON; an argument takes {DataBytesMax}. A long-lived program takes more.");
+            return ExternalAnswer.Refusal(
+                1,
+                $"It has {encoded.WrittenCount} bytes in JSON; an argument takes {DataBytesMax}. A long-lived program takes more."
+            );
         }
 
         ProgramEnd end = await host.RunAsync(Argument(text, type), _abandoned.Token);
@@ -99,7 +129,8 @@ internal sealed class OnceMachine(IProgramHost host, ExternalOptions options) : 
             0 => new ExternalAnswer(0, end.Output),
             > 0 and <= StatusMax => new ExternalAnswer((byte)end.Status, end.Errors),
             _ => throw new ExternalProgramException(
-                $"{host} ended with status {end.Status}: it was killed or couldn't run. {Encoding.UTF8.GetString(end.Errors.Span).Trim()}"),
+                $"{host} ended with status {end.Status}: it was killed or couldn't run. {Encoding.UTF8.GetString(end.Errors.Span).Trim()}"
+            ),
         };
     }
 

@@ -25,17 +25,27 @@ internal sealed class ProcessHost(string path, ExternalOptions options) : IProgr
             Task<byte[]> errors = ReadAsync(process, process.StandardError.BaseStream);
             await process.WaitForExitAsync(either.Token);
             byte[] said = await output.WaitAsync(DrainTimeout, TimeProvider.System, CancellationToken.None);
-            return new ProgramEnd(process.ExitCode, said, await errors.WaitAsync(DrainTimeout, TimeProvider.System, CancellationToken.None));
+            return new ProgramEnd(
+                process.ExitCode,
+                said,
+                await errors.WaitAsync(DrainTimeout, TimeProvider.System, CancellationToken.None)
+            );
         }
         catch (OperationCanceledException slow)
         {
             throw cancellation.IsCancellationRequested
                 ? new ExternalProgramException($"{path} was killed, because this node is stopping.", slow)
-                : new ExternalProgramException($"{path} took longer than {options.Timeout.TotalSeconds:0.#} s and was killed.", slow);
+                : new ExternalProgramException(
+                    $"{path} took longer than {options.Timeout.TotalSeconds:0.#} s and was killed.",
+                    slow
+                );
         }
         catch (TimeoutException held)
         {
-            throw new ExternalProgramException($"{path} has ended, and something that it started goes on and holds its output open. Have it end with what it starts.", held);
+            throw new ExternalProgramException(
+                $"{path} has ended, and something that it started goes on and holds its output open. Have it end with what it starts.",
+                held
+            );
         }
         finally
         {
@@ -118,7 +128,9 @@ internal sealed class ProcessHost(string path, ExternalOptions options) : IProgr
         all.Write(bytes);
         if (all.Length > options.OutputBytesMax)
         {
-            throw new ExternalProgramException($"{path} wrote more than {options.OutputBytesMax} bytes and was killed.");
+            throw new ExternalProgramException(
+                $"{path} wrote more than {options.OutputBytesMax} bytes and was killed."
+            );
         }
     }
 }

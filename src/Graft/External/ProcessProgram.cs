@@ -38,7 +38,8 @@ internal sealed class ProcessProgram : IProgram
             await input.WriteAsync(lines, limit.Token);
             await input.FlushAsync(limit.Token);
         }
-        catch (Exception failure) when (failure is IOException or OperationCanceledException or InvalidOperationException)
+        catch (Exception failure)
+            when (failure is IOException or OperationCanceledException or InvalidOperationException)
         {
             throw new ExternalProgramException($"{_path} doesn't read what it's told. {DescribeErrors()}", failure);
         }
@@ -65,7 +66,13 @@ internal sealed class ProcessProgram : IProgram
             }
             catch (OperationCanceledException slow) when (!cancellation.IsCancellationRequested)
             {
-                throw new ExternalProgramException($"{_path} didn't answer in {_options.Timeout.TotalSeconds:0.#} s. {DescribeErrors()}", slow) { IsLate = true };
+                throw new ExternalProgramException(
+                    $"{_path} didn't answer in {_options.Timeout.TotalSeconds:0.#} s. {DescribeErrors()}",
+                    slow
+                )
+                {
+                    IsLate = true,
+                };
             }
 
             if (read.Buffer.PositionOf((byte)'\n') is { } end)
@@ -77,7 +84,9 @@ internal sealed class ProcessProgram : IProgram
 
             if (read.Buffer.Length > _options.OutputBytesMax)
             {
-                throw new ExternalProgramException($"{_path} wrote a line of more than {_options.OutputBytesMax} bytes.");
+                throw new ExternalProgramException(
+                    $"{_path} wrote a line of more than {_options.OutputBytesMax} bytes."
+                );
             }
 
             if (read.IsCompleted)
@@ -101,7 +110,8 @@ internal sealed class ProcessProgram : IProgram
                 using var limit = new CancellationTokenSource(ExitTimeout, TimeProvider.System);
                 await _process.WaitForExitAsync(limit.Token);
             }
-            catch (Exception failure) when (failure is IOException or OperationCanceledException or InvalidOperationException)
+            catch (Exception failure)
+                when (failure is IOException or OperationCanceledException or InvalidOperationException)
             {
                 ProcessHost.Kill(_process);
             }
@@ -150,7 +160,9 @@ internal sealed class ProcessProgram : IProgram
         lock (_gate)
         {
             string said = _errors.ToString().Trim();
-            return said.Length == 0 ? "It wrote nothing to its standard error." : $"Its standard error ends with: {said}";
+            return said.Length == 0
+                ? "It wrote nothing to its standard error."
+                : $"Its standard error ends with: {said}";
         }
     }
 }

@@ -39,9 +39,12 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
             meters.Commit(_undecided, commit);
         }
 
-        while (Planted.AnsweredWhenCommitted && _undecided.TryPeek(out PendingWrite? write)
+        while (
+            Planted.AnsweredWhenCommitted
+            && _undecided.TryPeek(out PendingWrite? write)
             && write.Entry.Index <= commit
-            && write.TryComplete(new WriteResult(write.Entry.Index, default)))
+            && write.TryComplete(new WriteResult(write.Entry.Index, default))
+        )
         {
             _undecided.Dequeue();
         }
@@ -95,10 +98,14 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
     {
         if (write.Entry != outcome.Entry && !Planted.SupersededTakenForDone)
         {
-            WriteIntake.Fail(write, new RejectedException(
-                RejectReason.Superseded,
-                $"{outcome.Entry} was committed in the place of {write.Entry}: the command was never carried out.",
-                core.Leader));
+            WriteIntake.Fail(
+                write,
+                new RejectedException(
+                    RejectReason.Superseded,
+                    $"{outcome.Entry} was committed in the place of {write.Entry}: the command was never carried out.",
+                    core.Leader
+                )
+            );
         }
         else if (outcome.Refusal == RejectReason.None)
         {
@@ -112,31 +119,37 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
         write.Release();
     }
 
-    private static Exception WhyRefused(PendingWrite write, in EntryOutcome outcome) => outcome.Refusal switch
-    {
-        RejectReason.AnswerForgotten => new UnknownOutcomeException(
-            $"Session {write.Options.Session} remembers nothing of number {write.Options.Sequence} any more.", write.Id)
+    private static Exception WhyRefused(PendingWrite write, in EntryOutcome outcome) =>
+        outcome.Refusal switch
         {
-            IsForgotten = true,
-        },
-        RejectReason.TooLarge => new UnknownOutcomeException(
-            $"It was carried out at index {outcome.Index}. Its answer was too large to keep, so nobody can give it "
-                + "again.",
-            write.Id)
-        {
-            IsAnswerLost = true,
-        },
-        RejectReason.SessionExpired => new SessionExpiredException(write.Id),
-        RejectReason.Fenced => new RejectedException(
-            RejectReason.Fenced,
-            write.Options.Session == 0
-                ? $"The log says to pass over entry {outcome.Entry.Index}: it was never carried out."
-                : $"Number {write.Options.Sequence} was fenced off before it was applied."),
-        RejectReason.NoSuchGroup => new RejectedException(
-            RejectReason.NoSuchGroup,
-            "There is no such group, or it was deleted: an id is used once. Create another with an id of its own."),
-        _ => new RejectedException(outcome.Refusal, $"Entry {outcome.Entry} makes no sense to the group."),
-    };
+            RejectReason.AnswerForgotten => new UnknownOutcomeException(
+                $"Session {write.Options.Session} remembers nothing of number {write.Options.Sequence} any more.",
+                write.Id
+            )
+            {
+                IsForgotten = true,
+            },
+            RejectReason.TooLarge => new UnknownOutcomeException(
+                $"It was carried out at index {outcome.Index}. Its answer was too large to keep, so nobody can give it "
+                    + "again.",
+                write.Id
+            )
+            {
+                IsAnswerLost = true,
+            },
+            RejectReason.SessionExpired => new SessionExpiredException(write.Id),
+            RejectReason.Fenced => new RejectedException(
+                RejectReason.Fenced,
+                write.Options.Session == 0
+                    ? $"The log says to pass over entry {outcome.Entry.Index}: it was never carried out."
+                    : $"Number {write.Options.Sequence} was fenced off before it was applied."
+            ),
+            RejectReason.NoSuchGroup => new RejectedException(
+                RejectReason.NoSuchGroup,
+                "There is no such group, or it was deleted: an id is used once. Create another with an id of its own."
+            ),
+            _ => new RejectedException(outcome.Refusal, $"Entry {outcome.Entry} makes no sense to the group."),
+        };
 
     /// <summary>
     /// Fails the writes up to the applied index with an unknown outcome, because a snapshot has replaced the entries
@@ -164,12 +177,15 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
 
     private void Abandon(PendingWrite write)
     {
-        write.TryFail(Planted.SnapshotMeansRejected
-            ? new RejectedException(RejectReason.Superseded, "")
-            : new UnknownOutcomeException(
-                $"This node took a snapshot in place of the log up to {apply.Applied} and can't tell whether "
-                + $"{write.Entry} was committed.",
-                write.Id));
+        write.TryFail(
+            Planted.SnapshotMeansRejected
+                ? new RejectedException(RejectReason.Superseded, "")
+                : new UnknownOutcomeException(
+                    $"This node took a snapshot in place of the log up to {apply.Applied} and can't tell whether "
+                        + $"{write.Entry} was committed.",
+                    write.Id
+                )
+        );
         write.Release();
     }
 
@@ -218,9 +234,14 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
             return write.Deadline;
         }
 
-        write.TryFail(Planted.TimeoutMeansRejected ? new RejectedException(RejectReason.TimedOut, "")
-            : new UnknownOutcomeException(
-                $"{write.Entry} wasn't known to be committed in time; it may be yet.", write.Id));
+        write.TryFail(
+            Planted.TimeoutMeansRejected
+                ? new RejectedException(RejectReason.TimedOut, "")
+                : new UnknownOutcomeException(
+                    $"{write.Entry} wasn't known to be committed in time; it may be yet.",
+                    write.Id
+                )
+        );
         return Instant.Never;
     }
 

@@ -43,11 +43,26 @@ internal sealed class ApplyPipeline
     private bool _isReplaying;
 
     internal ApplyPipeline(
-        GroupServices services, GroupSettings settings, RaftCore core, EntryTail tail, LogReader reader,
-        Applier applier, GroupMeters meters, PublishedView view)
+        GroupServices services,
+        GroupSettings settings,
+        RaftCore core,
+        EntryTail tail,
+        LogReader reader,
+        Applier applier,
+        GroupMeters meters,
+        PublishedView view
+    )
     {
         (_services, _settings, _core, _tail, _reader, _applier, _meters, _view) = (
-            services, settings, core, tail, reader, applier, meters, view);
+            services,
+            settings,
+            core,
+            tail,
+            reader,
+            applier,
+            meters,
+            view
+        );
         Sessions = new SessionClock(services.Clock);
         _stored = core.NewestSnapshot?.Last ?? EntryId.Zero;
         Committed = core.CommitIndex;
@@ -155,7 +170,8 @@ internal sealed class ApplyPipeline
             _services.Failure.ReportNotice(
                 _settings.Group,
                 $"The state machine hasn't come to an end in {(MachineLimit + ProgramLimit).TotalSeconds:0} s, and "
-                + "is left behind.");
+                    + "is left behind."
+            );
         }
     }
 
@@ -186,12 +202,13 @@ internal sealed class ApplyPipeline
 
         // These entries aren't reapplied but still count toward the next snapshot. Otherwise a node that restarts often
         // would never take one.
-        BytesSinceSnapshot = _services.FindInLog(_settings.Group)
-            ?.BytesBetween(_stored.Index, position.Applied.Index) ?? 0;
+        BytesSinceSnapshot = _services.FindInLog(_settings.Group)?.BytesBetween(_stored.Index, position.Applied.Index)
+            ?? 0;
         IsRestoring = false;
-        Submitted = Planted.AppliesStateAgain
-            ? Submitted
-            : isAhead ? LogIndex.Max(Committed, position.Applied.Index) : position.Applied.Index;
+        Submitted =
+            Planted.AppliesStateAgain ? Submitted
+            : isAhead ? LogIndex.Max(Committed, position.Applied.Index)
+            : position.Applied.Index;
         return true;
     }
 
@@ -212,17 +229,22 @@ internal sealed class ApplyPipeline
 
         if (_opened.Index >= _core.Log.Base.Index && !_core.Log.Contains(_opened))
         {
-            _applier.Halt(new ApplyHaltedException(
-                _settings.Group,
-                _opened.Index.Next,
-                $"Its state machine's disk has applied {_opened}, and the log has another entry there: the two "
-                    + "don't belong together. "
-                + (_core.Membership.Epoch.Number > 1
-                    ? "The cluster was recovered from a lost quorum, and what this state has beyond the recovered "
-                        + "log is lost. Delete what the state machine "
-                        + "has on its disk, leave the node's own directory as it is, and start it again: the state "
-                            + "is made anew from snapshot and log."
-                    : "Restore both from the same time, or empty both directories and add the node anew.")));
+            _applier.Halt(
+                new ApplyHaltedException(
+                    _settings.Group,
+                    _opened.Index.Next,
+                    $"Its state machine's disk has applied {_opened}, and the log has another entry there: the two "
+                        + "don't belong together. "
+                        + (
+                            _core.Membership.Epoch.Number > 1
+                                ? "The cluster was recovered from a lost quorum, and what this state has beyond the recovered "
+                                    + "log is lost. Delete what the state machine "
+                                    + "has on its disk, leave the node's own directory as it is, and start it again: the state "
+                                    + "is made anew from snapshot and log."
+                                : "Restore both from the same time, or empty both directories and add the node anew."
+                        )
+                )
+            );
         }
 
         _opened = EntryId.Zero;
@@ -242,9 +264,13 @@ internal sealed class ApplyPipeline
             last = delay.Limit(last, mayWait, now);
         }
 
-        while (Submitted < last && WorksSubmitted - WorksDone < MaxWorksInFlight && !_isReplaying
+        while (
+            Submitted < last
+            && WorksSubmitted - WorksDone < MaxWorksInFlight
+            && !_isReplaying
             && (!IsRestoring || Planted.AppliesDuringRestore)
-            && (Halted is null || RebuildsThrough != LogIndex.Zero))
+            && (Halted is null || RebuildsThrough != LogIndex.Zero)
+        )
         {
             if (Submitted < _tail.Start)
             {
@@ -257,8 +283,11 @@ internal sealed class ApplyPipeline
 
             ApplyWork work = RentWork();
             long bytes = 0;
-            while (Submitted < last && bytes < _settings.ApplyBytesMax
-                && _tail.TryGet(Submitted.Next, out StoredEntry entry))
+            while (
+                Submitted < last
+                && bytes < _settings.ApplyBytesMax
+                && _tail.TryGet(Submitted.Next, out StoredEntry entry)
+            )
             {
                 work.Entries.Add(entry);
                 bytes += entry.Payload.Length + 1;

@@ -4,7 +4,12 @@ namespace Graft;
 
 /// <summary>Chooses the timestamps that a leader writes into its entries (docs/internals/node.md, T1 and T3).</summary>
 internal sealed class EntryClock(
-    GroupServices services, GroupSettings settings, RaftCore core, ApplyPipeline apply, TimeSpan electionTimeout)
+    GroupServices services,
+    GroupSettings settings,
+    RaftCore core,
+    ApplyPipeline apply,
+    TimeSpan electionTimeout
+)
 {
     // If the wall clock moves this much relative to the monotonic clock, it was adjusted or this turn was delayed.
     private const long JumpMin = TimeSpan.TicksPerSecond / 10;

@@ -155,7 +155,9 @@ internal sealed class EntryTail
         // An owner whose range is split by the truncation is kept for its remaining entries.
         while (_owners.Count > _ownersGone && _owners[^1].First > last)
         {
-            _pendingRelease.Enqueue(Planted.BytesUsedAgainEarly ? (0, 0, _owners[^1].Owner) : (write, batch, _owners[^1].Owner));
+            _pendingRelease.Enqueue(
+                Planted.BytesUsedAgainEarly ? (0, 0, _owners[^1].Owner) : (write, batch, _owners[^1].Owner)
+            );
             _owners.RemoveAt(_owners.Count - 1);
         }
     }
@@ -181,7 +183,11 @@ internal sealed class EntryTail
     /// <param name="batch">The last applied batch.</param>
     internal void Settle(ulong write, ulong batch)
     {
-        while (_pendingRelease.TryPeek(out (ulong Write, ulong Batch, IEntryOwner Owner) oldest) && oldest.Write <= write && oldest.Batch <= batch)
+        while (
+            _pendingRelease.TryPeek(out (ulong Write, ulong Batch, IEntryOwner Owner) oldest)
+            && oldest.Write <= write
+            && oldest.Batch <= batch
+        )
         {
             _pendingRelease.Dequeue();
             oldest.Owner.Release();
@@ -202,9 +208,13 @@ internal sealed class EntryTail
         ReportBytes();
         bool isShort = _memory?.IsOverLimit == true;
         LogIndex through = isShort ? durable : LogIndex.Min(durable, applied);
-        while (_count > 0
-            && ((Start < through && (keepsNone || isShort || _bytes > BytesKept || _count > 4096))
-                || (Start < durable && _bytes > BytesUnapplied)))
+        while (
+            _count > 0
+            && (
+                (Start < through && (keepsNone || isShort || _bytes > BytesKept || _count > 4096))
+                || (Start < durable && _bytes > BytesUnapplied)
+            )
+        )
         {
             ref StoredEntry gone = ref _ring[_head];
             _bytes -= gone.Payload.Length;

@@ -59,8 +59,9 @@ internal sealed partial class GroupActor
 
     /// <inheritdoc cref="GraftGroup.AskSilenceAsync"/>
     internal Task<(TimeSpan Leader, TimeSpan Promised)> AskSilenceAsync() =>
-        _inbox.InvokeAsync<(TimeSpan, TimeSpan)>((done, _) =>
-            done.SetResult((_core.LeaderSilence ?? TimeSpan.MaxValue, _services.Peers.ShortestTimeout)));
+        _inbox.InvokeAsync<(TimeSpan, TimeSpan)>(
+            (done, _) => done.SetResult((_core.LeaderSilence ?? TimeSpan.MaxValue, _services.Peers.ShortestTimeout))
+        );
 
     /// <inheritdoc cref="RaftCore.IsMemberHalted"/>
     internal Task<bool> IsMemberHaltedAsync(NodeId member) =>
@@ -100,9 +101,12 @@ internal sealed partial class GroupActor
 
     /// <inheritdoc cref="WriteIntake.WriteAsync"/>
     internal ValueTask<WriteResult> WriteAsync(
-        WriteForm form, ReadOnlyMemory<byte> command, in WriteOptions options, CancellationToken cancellation,
-        byte hops = 0) =>
-        _intake.WriteAsync(form, command, options, cancellation, hops);
+        WriteForm form,
+        ReadOnlyMemory<byte> command,
+        in WriteOptions options,
+        CancellationToken cancellation,
+        byte hops = 0
+    ) => _intake.WriteAsync(form, command, options, cancellation, hops);
 
     /// <inheritdoc cref="WriteIntake.Admit"/>
     internal ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command) => _intake.Admit(command);
@@ -121,7 +125,11 @@ internal sealed partial class GroupActor
     /// <summary>Proposes that all nodes skip the entry at which this group is halted.</summary>
     internal ValueTask<WriteResult> SkipAsync(LogIndex entry, TimeSpan timeout, CancellationToken cancellation) =>
         WriteAsync(
-            WriteForm.SkipEntry, new SkipCommand(entry).Encode(), new WriteOptions { Timeout = timeout }, cancellation);
+            WriteForm.SkipEntry,
+            new SkipCommand(entry).Encode(),
+            new WriteOptions { Timeout = timeout },
+            cancellation
+        );
 
     /// <summary>
     /// Stops accepting writes from local callers, and waits until the accepted ones complete or the time limit expires.
@@ -132,8 +140,10 @@ internal sealed partial class GroupActor
         Instant deadline = _services.Clock.Now + limit;
         try
         {
-            while (_services.Clock.Now < deadline
-                && await _inbox.InvokeAsync<bool>((done, _) => done.SetResult(HasCallers)))
+            while (
+                _services.Clock.Now < deadline
+                && await _inbox.InvokeAsync<bool>((done, _) => done.SetResult(HasCallers))
+            )
             {
                 await Task.Delay(DrainPause, _services.Clock.Time, CancellationToken.None);
             }
@@ -149,11 +159,14 @@ internal sealed partial class GroupActor
 
     /// <inheritdoc cref="GroupReads.ReadAsync"/>
     internal ValueTask<QueryResult> ReadAsync(
-        ReadConsistency consistency, ReadOnlyMemory<byte>? query, TimeSpan timeout, CancellationToken cancellation,
+        ReadConsistency consistency,
+        ReadOnlyMemory<byte>? query,
+        TimeSpan timeout,
+        CancellationToken cancellation,
         Action<IStateMachine>? visit = null,
         TimeSpan answerTime = default,
-        Func<CancellationToken, ValueTask>? ask = null) =>
-        _reads.ReadAsync(consistency, query, timeout, cancellation, visit, answerTime, ask);
+        Func<CancellationToken, ValueTask>? ask = null
+    ) => _reads.ReadAsync(consistency, query, timeout, cancellation, visit, answerTime, ask);
 
     /// <summary>Reads committed entries, up to the requested count or as many as fit.</summary>
     internal Task<LogPage> ReadLogAsync(LogIndex first, int count)
@@ -227,22 +240,22 @@ internal sealed partial class GroupActor
     /// <param name="index">The configuration's index.</param>
     /// <param name="shallStop">Whether the node was asked to stop.</param>
     /// <param name="successors">The addresses of some or all members of that configuration.</param>
-    internal void OnRemoved(
-        LogIndex index, bool shallStop, ImmutableArray<(NodeId Node, string Address)> successors) => _inbox.Post(now =>
-    {
-        if (!_members.OnRemoval(index, successors, now))
+    internal void OnRemoved(LogIndex index, bool shallStop, ImmutableArray<(NodeId Node, string Address)> successors) =>
+        _inbox.Post(now =>
         {
-            return;
-        }
+            if (!_members.OnRemoval(index, successors, now))
+            {
+                return;
+            }
 
-        if (_members.WhyNotReadHere is { } removed)
-        {
-            _reads.EndConfirming(removed);
-            _reads.EndWaiting(removed);
-        }
+            if (_members.WhyNotReadHere is { } removed)
+            {
+                _reads.EndConfirming(removed);
+                _reads.EndWaiting(removed);
+            }
 
-        _services.Removed?.Invoke(new Removal(Id, index, shallStop) { Successors = successors });
-    });
+            _services.Removed?.Invoke(new Removal(Id, index, shallStop) { Successors = successors });
+        });
 
     /// <inheritdoc cref="GroupAnnouncer.WaitAsync"/>
     internal Task<LogIndex> WaitForGroupsAsync() => _announcer.WaitAsync();
@@ -255,13 +268,14 @@ internal sealed partial class GroupActor
     /// <param name="isFirst">
     /// Whether this node campaigns immediately, so that the group need not wait for an election timeout.
     /// </param>
-    internal void Bootstrap(Membership members, bool isFirst) => _inbox.Post(now =>
-    {
-        if (_core.Found(members, now) && isFirst)
+    internal void Bootstrap(Membership members, bool isFirst) =>
+        _inbox.Post(now =>
         {
-            _core.Campaign(now);
-        }
-    });
+            if (_core.Found(members, now) && isFirst)
+            {
+                _core.Campaign(now);
+            }
+        });
 
     /// <summary>
     /// Withdraws the group's assumed data loss: the node has learned that the group was created after the previous

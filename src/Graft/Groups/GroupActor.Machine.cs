@@ -10,11 +10,12 @@ internal sealed partial class GroupActor : IApplierHost
 {
     void IApplierHost.Applied(ApplyWork work) => _inbox.Report(work);
 
-    void IApplierHost.ApplyHalted(ApplyHaltedException why) => _inbox.Post(now =>
-    {
-        Halt(why, now);
-        _poison.OnThrown(why, now);
-    });
+    void IApplierHost.ApplyHalted(ApplyHaltedException why) =>
+        _inbox.Post(now =>
+        {
+            Halt(why, now);
+            _poison.OnThrown(why, now);
+        });
 
     void IApplierHost.ApplierFailed(Exception bug)
     {
@@ -24,29 +25,31 @@ internal sealed partial class GroupActor : IApplierHost
 
     void IApplierHost.ReportNotice(string text) => ReportNotice(text);
 
-    void IApplierHost.Opened(StatePosition position) => _inbox.Post(now =>
-    {
-        if (_apply.OnOpened(position, now))
+    void IApplierHost.Opened(StatePosition position) =>
+        _inbox.Post(now =>
         {
-            _reads.Release();
-            _snapshots.BeginIfAwaited();
-        }
-    });
-
-    void IApplierHost.Restored(EntryId snapshot, StatePosition position) => _inbox.Post(_ =>
-    {
-        if (_apply.OnRestored(snapshot, position))
-        {
-            if (_repair.OnRestored(snapshot))
+            if (_apply.OnOpened(position, now))
             {
-                _comparison.Forget();
+                _reads.Release();
+                _snapshots.BeginIfAwaited();
             }
+        });
 
-            _writes.Appended.DecideWithoutLog();
-            _reads.Release();
-            _snapshots.BeginIfAwaited();
-        }
-    });
+    void IApplierHost.Restored(EntryId snapshot, StatePosition position) =>
+        _inbox.Post(_ =>
+        {
+            if (_apply.OnRestored(snapshot, position))
+            {
+                if (_repair.OnRestored(snapshot))
+                {
+                    _comparison.Forget();
+                }
+
+                _writes.Appended.DecideWithoutLog();
+                _reads.Release();
+                _snapshots.BeginIfAwaited();
+            }
+        });
 
     void IApplierHost.Captured(CapturedState captured) =>
         _inbox.Post(now => _snapshots.Save(captured, now), captured.Image.Dispose);

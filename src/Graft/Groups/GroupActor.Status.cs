@@ -14,7 +14,8 @@ internal sealed partial class GroupActor
         try
         {
             return await _inbox.InvokeAsync<GroupStatus>(
-                (done, now) => done.SetResult(Compose(_core.Status(now), now)));
+                (done, now) => done.SetResult(Compose(_core.Status(now), now))
+            );
         }
         catch (RejectedException)
         {
@@ -42,11 +43,20 @@ internal sealed partial class GroupActor
             Ended = _inbox.WhyClosed,
             Peers = DescribePeers(raft?.Membership ?? view.Membership, isAlive, now),
             Disk = new DiskStatus(
-                IsDiskFull, _log.Failure?.Message, raft?.DiskOwesFor ?? TimeSpan.Zero, _services.Flushes.Last),
+                IsDiskFull,
+                _log.Failure?.Message,
+                raft?.DiskOwesFor ?? TimeSpan.Zero,
+                _services.Flushes.Last
+            ),
             Pending = isAlive
                 ? new PendingStatus(
-                    _writes.Appended.Count, _writes.Held, QueuedBytes, _settings.QueuedBytesMax, _reads.Confirming,
-                    _reads.Waiting)
+                    _writes.Appended.Count,
+                    _writes.Held,
+                    QueuedBytes,
+                    _settings.QueuedBytesMax,
+                    _reads.Confirming,
+                    _reads.Waiting
+                )
                 : new PendingStatus(0, 0, 0, _settings.QueuedBytesMax, 0, 0),
             TailBytes = isAlive ? _log.BytesInMemory : 0,
             BytesBehindSnapshot = _apply.BytesSinceSnapshot,
@@ -79,11 +89,13 @@ internal sealed partial class GroupActor
             {
                 Instant heard = _services.Peers.HeardAt(member.Id);
                 TimeSpan? silence = heard == Instant.DistantPast ? null : now - Instant.Earlier(heard, now);
-                peers.Add(new PeerStatus(member.Id, _services.Peers.LinkOf(member.Id), silence)
-                {
-                    // Addresses may be read only in a turn, and a stopped group has none.
-                    Address = isAlive ? _members.AddressOf(member.Id) : null,
-                });
+                peers.Add(
+                    new PeerStatus(member.Id, _services.Peers.LinkOf(member.Id), silence)
+                    {
+                        // Addresses may be read only in a turn, and a stopped group has none.
+                        Address = isAlive ? _members.AddressOf(member.Id) : null,
+                    }
+                );
             }
         }
 

@@ -46,8 +46,15 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
     private TurnDeadline _deadline = new() { QueuedFor = Instant.Never };
 
     internal GroupActor(
-        GroupServices services, SeededRandom random, GroupSettings settings, RaftOptions options,
-        RestoredState restored, IStateMachine machine, ApplyCrashMarker note, DivergenceMarker wrong)
+        GroupServices services,
+        SeededRandom random,
+        GroupSettings settings,
+        RaftOptions options,
+        RestoredState restored,
+        IStateMachine machine,
+        ApplyCrashMarker note,
+        DivergenceMarker wrong
+    )
         : base(services.Scheduler, services.Failure)
     {
         (_services, _settings, ElectionTimeout) = (services, settings, options.ElectionTimeout);
@@ -63,7 +70,11 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         var tail = new EntryTail(_core.Log.Last.Index, services.Memory);
         var reader = new LogReader(services, Id, _inbox);
         var applier = new Applier(
-            new MachineContext(options.Cluster, options.Node, Id), machine, this, services.Deadlines)
+            new MachineContext(options.Cluster, options.Node, Id),
+            machine,
+            this,
+            services.Deadlines
+        )
         {
             ReplayedThrough = _core.CommitIndex,
             ReadsMax = settings.ReadsQueuedMax,
@@ -73,26 +84,70 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         };
         _apply = new ApplyPipeline(services, settings, _core, tail, reader, applier, Meters, _view);
         _log = new LocalLog(
-            services, settings, _core, tail, reader, _apply, _inbox, isLossNoted: restored.Lost is not null);
+            services,
+            settings,
+            _core,
+            tail,
+            reader,
+            _apply,
+            _inbox,
+            isLossNoted: restored.Lost is not null
+        );
         _sender = new MessageSender(services, Id, _core, tail, reader);
         var window = new BatchWindow(_core);
         _intake = new WriteIntake(services, settings, _view, window, Meters, _inbox, machine as ICommandGate);
         _snapshots = new Snapshotter(services, settings, _core, _apply, applier, _log, Meters, _inbox, this);
-        _poison = new PoisonEntry(
-            services, Id, _core, _apply, applier, reader, _snapshots, _view, _inbox, this, note);
+        _poison = new PoisonEntry(services, Id, _core, _apply, applier, reader, _snapshots, _view, _inbox, this, note);
         _repair = new StateRepair(
-            services, Id, _core, _apply, applier, _snapshots, _poison, _intake, _view, _inbox, this, wrong);
+            services,
+            Id,
+            _core,
+            _apply,
+            applier,
+            _snapshots,
+            _poison,
+            _intake,
+            _view,
+            _inbox,
+            this,
+            wrong
+        );
         _comparison = new StateComparison(services, settings, _core, _apply, applier, _repair, _intake, _view, _inbox);
         _members = new GroupMembers(services, Id, _core, _apply, _view, _inbox, ElectionTimeout);
         var deferral = new LeadershipDeferral(services, settings, _core, _apply, _poison, _log, ElectionTimeout);
         var outage = new OutageWatch(settings, _core, now => Compose(_core.Status(now), now));
         _leadership = new Leadership(services, Id, _core, deferral, outage, Meters, _inbox, ElectionTimeout);
         _writes = new WriteProposer(
-            services, settings, _core, random, _log, _apply, applier, _poison, _members, deferral, outage, _intake,
-            window, Meters,
-            services.Forward is { } forward ? write => forward(this, write) : null);
+            services,
+            settings,
+            _core,
+            random,
+            _log,
+            _apply,
+            applier,
+            _poison,
+            _members,
+            deferral,
+            outage,
+            _intake,
+            window,
+            Meters,
+            services.Forward is { } forward ? write => forward(this, write) : null
+        );
         _reads = new GroupReads(
-            services, settings, _core, _apply, applier, _log, _members, outage, _poison.Skipped, _view, Meters, _inbox);
+            services,
+            settings,
+            _core,
+            _apply,
+            applier,
+            _log,
+            _members,
+            outage,
+            _poison.Skipped,
+            _view,
+            Meters,
+            _inbox
+        );
         _resolver = new WriteResolver(services, settings, _core, _intake, _reads, _poison.Skipped, _view, _inbox);
         _announcer = new GroupAnnouncer(services, Id, _core, _apply, _reads, _view, _inbox);
         _rest = new GroupQuiescence(services, _core, _inbox, ElectionTimeout);
@@ -390,10 +445,16 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
     {
         ReadOnlySpan<Instant> next =
         [
-            _core.NextDeadline, _writes.NextDeadline, _reads.NextDeadline, _log.NextDeadline(now),
+            _core.NextDeadline,
+            _writes.NextDeadline,
+            _reads.NextDeadline,
+            _log.NextDeadline(now),
             _comparison.NextDeadline,
-            _snapshots.NextDeadline(now), _apply.NextDeadline,
-            _leadership.NextDeadline, _leadership.Deferral.NextDeadline, _leadership.Outage.NextDeadline,
+            _snapshots.NextDeadline(now),
+            _apply.NextDeadline,
+            _leadership.NextDeadline,
+            _leadership.Deferral.NextDeadline,
+            _leadership.Outage.NextDeadline,
             _poison.NextDeadline,
         ];
         Instant deadline = Instant.Never;
@@ -433,8 +494,11 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         _reads.EndWaiting(new ReadFailedException(RejectReason.ApplyHalted, why.Message));
         _writes.EndAll(
             appended: write => new UnknownOutcomeException(
-                $"{why.Message} Whether {write.Entry} is committed, another node can tell.", write.Id),
-            other: _ => new RejectedException(RejectReason.ApplyHalted, why.Message));
+                $"{why.Message} Whether {write.Entry} is committed, another node can tell.",
+                write.Id
+            ),
+            other: _ => new RejectedException(RejectReason.ApplyHalted, why.Message)
+        );
         _leadership.Deferral.CheckNow(now);
         _services.Failure.ReportHalted(why);
     }
@@ -446,9 +510,13 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             _writes.EndAll(
                 appended: write => new UnknownOutcomeException(
                     $"The log of this node failed before the command was known to be committed. {failure.Message}",
-                    write.Id),
+                    write.Id
+                ),
                 other: _ => new RejectedException(
-                    RejectReason.Stopping, $"The log of this node has failed. {failure.Message}"));
+                    RejectReason.Stopping,
+                    $"The log of this node has failed. {failure.Message}"
+                )
+            );
             _services.Failure.ReportStorage(failure);
         }
     }
@@ -488,7 +556,8 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         _log.Close();
         _writes.EndAll(
             appended: write => new UnknownOutcomeException(why, write.Id),
-            other: _ => new RejectedException(RejectReason.Stopping, why));
+            other: _ => new RejectedException(RejectReason.Stopping, why)
+        );
         var unread = new ReadFailedException(RejectReason.Stopping, why);
         left.Reads.ForEach(read => read.TryFail(unread));
         _reads.EndConfirming(unread);

@@ -10,8 +10,14 @@ namespace Graft;
 /// startup are applied.
 /// </remarks>
 internal sealed class GroupAnnouncer(
-    GroupServices services, GroupId id, RaftCore core, ApplyPipeline apply, GroupReads reads, PublishedView view,
-    GroupInbox inbox)
+    GroupServices services,
+    GroupId id,
+    RaftCore core,
+    ApplyPipeline apply,
+    GroupReads reads,
+    PublishedView view,
+    GroupInbox inbox
+)
 {
     private readonly SortedDictionary<GroupId, (Membership Members, LogIndex At)> _pending = [];
     private readonly List<TaskCompletionSource<LogIndex>> _listeners = [];
@@ -67,10 +73,12 @@ internal sealed class GroupAnnouncer(
         // Respond in the turn of the request, because node shutdown waits for these callers before it stops the groups.
         foreach (TaskCompletionSource<LogIndex> listener in _listeners)
         {
-            _ = _hasReplayed && reads.FirstConfirmed is { } through && apply.Applied >= through
-                ? listener.TrySetResult(through)
-                : listener.TrySetException(new ReadFailedException(
-                    RejectReason.TimedOut, $"This node hasn't applied all of {id} yet."));
+            _ =
+                _hasReplayed && reads.FirstConfirmed is { } through && apply.Applied >= through
+                    ? listener.TrySetResult(through)
+                    : listener.TrySetException(
+                        new ReadFailedException(RejectReason.TimedOut, $"This node hasn't applied all of {id} yet.")
+                    );
         }
 
         _listeners.Clear();

@@ -8,8 +8,14 @@ namespace Graft;
 /// Manages a group's membership: configuration changes, member addresses, and the removal of this node.
 /// </summary>
 internal sealed class GroupMembers(
-    GroupServices services, GroupId id, RaftCore core, ApplyPipeline apply, PublishedView view, GroupInbox inbox,
-    TimeSpan electionTimeout)
+    GroupServices services,
+    GroupId id,
+    RaftCore core,
+    ApplyPipeline apply,
+    PublishedView view,
+    GroupInbox inbox,
+    TimeSpan electionTimeout
+)
 {
     private readonly List<(EntryId Change, TaskCompletionSource<LogIndex> Done)> _changes = [];
 
@@ -36,8 +42,8 @@ internal sealed class GroupMembers(
     /// The error for callers if this node was removed, so that they don't wait for a leader; otherwise null.
     /// Thread-safe.
     /// </summary>
-    internal RejectedException? WhyRemoved => view.Now.Removed is not { } index ? null
-        : new RejectedException(RejectReason.Removed, DescribeRemoval(index));
+    internal RejectedException? WhyRemoved =>
+        view.Now.Removed is not { } index ? null : new RejectedException(RejectReason.Removed, DescribeRemoval(index));
 
     /// <summary>
     /// The error for reads that need a freshness check, if this node was removed and so receives no updates; otherwise
@@ -53,54 +59,78 @@ internal sealed class GroupMembers(
 
     /// <summary>Returns what a membership change would do, without making it. Must be called on the leader.</summary>
     /// <exception cref="MembershipRefusedException">This node is not the leader.</exception>
-    internal Task<MembersPlan> PlanAsync(MembersRequest request) => inbox.InvokeAsync<MembersPlan>((done, now) =>
-    {
-        if (!RefuseIfNotLeading(done))
-        {
-            done.SetResult(Plan(request, now));
-        }
-    });
+    internal Task<MembersPlan> PlanAsync(MembersRequest request) =>
+        inbox.InvokeAsync<MembersPlan>(
+            (done, now) =>
+            {
+                if (!RefuseIfNotLeading(done))
+                {
+                    done.SetResult(Plan(request, now));
+                }
+            }
+        );
 
     /// <summary>Returns the members as this leader sees them.</summary>
     /// <exception cref="MembershipRefusedException">This node is not the leader.</exception>
-    internal Task<MembersView> ListAsync() => inbox.InvokeAsync<MembersView>((done, now) =>
-    {
-        if (!RefuseIfNotLeading(done))
-        {
-            done.SetResult(ViewMembers(now));
-        }
-    });
+    internal Task<MembersView> ListAsync() =>
+        inbox.InvokeAsync<MembersView>(
+            (done, now) =>
+            {
+                if (!RefuseIfNotLeading(done))
+                {
+                    done.SetResult(ViewMembers(now));
+                }
+            }
+        );
 
     /// <summary>
     /// Changes the membership. Completes once the change is committed and the configuration is no longer joint.
     /// </summary>
     /// <exception cref="MembershipRefusedException">The change was not started.</exception>
-    internal Task<LogIndex> ChangeAsync(MembersRequest request) => inbox.InvokeAsync<LogIndex>((done, now) =>
-    {
-        if (RefuseIfNotLeading(done))
-        {
-            return;
-        }
+    internal Task<LogIndex> ChangeAsync(MembersRequest request) =>
+        inbox.InvokeAsync<LogIndex>(
+            (done, now) =>
+            {
+                if (RefuseIfNotLeading(done))
+                {
+                    return;
+                }
 
-        MembersPlan plan = Plan(request, now);
-        if (plan.IsRefused)
-        {
-            done.SetException(plan.ToException());
-            return;
-        }
+                MembersPlan plan = Plan(request, now);
+                if (plan.IsRefused)
+                {
+                    done.SetException(plan.ToException());
+                    return;
+                }
 
-        MembershipProposal proposal = core.ProposeMembership(request.Change, plan.Now.Index, now);
-        Invariant.Check(proposal.IsAppended, plan.Now.Index, id);
-        _changes.Add((proposal.Entry, done));
-    });
+                MembershipProposal proposal = core.ProposeMembership(request.Change, plan.Now.Index, now);
+                Invariant.Check(proposal.IsAppended, plan.Now.Index, id);
+                _changes.Add((proposal.Entry, done));
+            }
+        );
 
     /// <summary>Returns this node's view of the group, for leader discovery.</summary>
-    internal Task<GroupInfo> DescribeAsync() => inbox.InvokeAsync<GroupInfo>((done, now) => done.SetResult(
-        new GroupInfo(core.Term, core.Leader, apply.Applied, core.MembershipIndex, core.Membership, ListAddresses())
-        {
-            IsChanging = core.Membership.IsJoint || core.MembershipIndex > core.CommitIndex,
-            SessionClock = core.Role == Role.Leader ? apply.Sessions.NowLeading(now) : apply.Sessions.NowFollowing(now),
-        }));
+    internal Task<GroupInfo> DescribeAsync() =>
+        inbox.InvokeAsync<GroupInfo>(
+            (done, now) =>
+                done.SetResult(
+                    new GroupInfo(
+                        core.Term,
+                        core.Leader,
+                        apply.Applied,
+                        core.MembershipIndex,
+                        core.Membership,
+                        ListAddresses()
+                    )
+                    {
+                        IsChanging = core.Membership.IsJoint || core.MembershipIndex > core.CommitIndex,
+                        SessionClock =
+                            core.Role == Role.Leader
+                                ? apply.Sessions.NowLeading(now)
+                                : apply.Sessions.NowFollowing(now),
+                    }
+                )
+        );
 
     /// <summary>Returns the members' status from this leader's previous poll, and schedules a refresh.</summary>
     internal MemberStatus[] Poll()
@@ -109,7 +139,9 @@ internal sealed class GroupMembers(
         {
             bool isLeading = core.Role == Role.Leader;
             Volatile.Write(
-                ref _seen, isLeading ? [.. core.Status(now).Members.Where(member => member.Member.Id != core.Id)] : []);
+                ref _seen,
+                isLeading ? [.. core.Status(now).Members.Where(member => member.Member.Id != core.Id)] : []
+            );
         });
         return Volatile.Read(ref _seen);
     }
@@ -119,10 +151,15 @@ internal sealed class GroupMembers(
     /// A new group starts with the members that this group has at the creating entry. A member that was removed
     /// meanwhile would count in the new group but never join it.
     /// </remarks>
-    internal bool ArePresent(ReadOnlyMemory<byte> command) => command.Length <= sizeof(ulong)
-        || (!core.Membership.IsJoint && core.MembershipIndex <= core.CommitIndex
-            && command.Span[sizeof(ulong)..].SequenceEqual(
-                GroupRegistry.Encode(default, core.Membership).AsSpan(sizeof(ulong))));
+    internal bool ArePresent(ReadOnlyMemory<byte> command) =>
+        command.Length <= sizeof(ulong)
+        || (
+            !core.Membership.IsJoint
+            && core.MembershipIndex <= core.CommitIndex
+            && command
+                .Span[sizeof(ulong)..]
+                .SequenceEqual(GroupRegistry.Encode(default, core.Membership).AsSpan(sizeof(ulong)))
+        );
 
     /// <summary>Records a node's address from the log. An empty address removes it.</summary>
     internal void OnAddress(NodeId node, string address)
@@ -170,16 +207,17 @@ internal sealed class GroupMembers(
 
     // Addresses are stored in payloads, which a witness lacks, so fall back to the addresses learned from connections.
     private ImmutableArray<(NodeId Node, string Address)> ListAddresses() =>
-    [
-        .. _addresses.Where(row => RemovedAt is null || !_successors.Any(each => each.Node == row.Key))
-            .Select(static row => (row.Key, row.Value)),
-        .. RemovedAt is null ? [] : _successors,
-        .. from member in core.Membership.Members.ToArray()
-           where !_addresses.ContainsKey(member.Id)
-           let address = services.Peers.AddressOf(member.Id)
-           where address is not null
-           select (member.Id, address.ToString()),
-    ];
+        [
+            .. _addresses
+                .Where(row => RemovedAt is null || !_successors.Any(each => each.Node == row.Key))
+                .Select(static row => (row.Key, row.Value)),
+            .. RemovedAt is null ? [] : _successors,
+            .. from member in core.Membership.Members.ToArray()
+            where !_addresses.ContainsKey(member.Id)
+            let address = services.Peers.AddressOf(member.Id)
+            where address is not null
+            select (member.Id, address.ToString()),
+        ];
 
     private bool RefuseIfNotLeading<T>(TaskCompletionSource<T> done)
     {
@@ -188,11 +226,14 @@ internal sealed class GroupMembers(
             return false;
         }
 
-        done.SetException(new MembershipRefusedException(
-            MembershipRefusal.NotLeader,
-            $"{core.Id} doesn't lead {id}; {(core.Leader is { } node ? $"{node} does" : "nobody is known to")}.",
-            core.MembershipIndex,
-            core.Leader));
+        done.SetException(
+            new MembershipRefusedException(
+                MembershipRefusal.NotLeader,
+                $"{core.Id} doesn't lead {id}; {(core.Leader is { } node ? $"{node} does" : "nobody is known to")}.",
+                core.MembershipIndex,
+                core.Leader
+            )
+        );
         return true;
     }
 
@@ -205,7 +246,8 @@ internal sealed class GroupMembers(
         };
         return judge.Validate(
             core.JudgeMembership(request.Change, request.Expected ?? core.MembershipIndex, now, out Membership next),
-            next);
+            next
+        );
     }
 
     private MembersView ViewMembers(Instant now)
@@ -221,8 +263,14 @@ internal sealed class GroupMembers(
         }
 
         return new MembersView(
-            core.Id, status.Term, status.MembershipIndex, status.LogEnd.Index, status.Membership,
-            status.IsMembershipChanging, members.ToImmutable());
+            core.Id,
+            status.Term,
+            status.MembershipIndex,
+            status.LogEnd.Index,
+            status.Membership,
+            status.IsMembershipChanging,
+            members.ToImmutable()
+        );
     }
 
     private MemberView ViewOf(MemberStatus seen)
@@ -243,16 +291,17 @@ internal sealed class GroupMembers(
         };
     }
 
-    private static CatchUpPhase PhaseOf(MemberStatus seen) => seen.State switch
-    {
-        ProgressState.Suspect => CatchUpPhase.Suspect,
-        ProgressState.Unfit => CatchUpPhase.Unfit,
-        ProgressState.Snapshot => CatchUpPhase.Snapshot,
-        ProgressState.Probe when seen.Incarnation == Incarnation.Unknown => CatchUpPhase.Unheard,
-        ProgressState.Probe => CatchUpPhase.Probing,
-        _ when seen.IsTooSlow => CatchUpPhase.TooSlow,
-        _ => seen.IsCaughtUp ? CatchUpPhase.CaughtUp : CatchUpPhase.Log,
-    };
+    private static CatchUpPhase PhaseOf(MemberStatus seen) =>
+        seen.State switch
+        {
+            ProgressState.Suspect => CatchUpPhase.Suspect,
+            ProgressState.Unfit => CatchUpPhase.Unfit,
+            ProgressState.Snapshot => CatchUpPhase.Snapshot,
+            ProgressState.Probe when seen.Incarnation == Incarnation.Unknown => CatchUpPhase.Unheard,
+            ProgressState.Probe => CatchUpPhase.Probing,
+            _ when seen.IsTooSlow => CatchUpPhase.TooSlow,
+            _ => seen.IsCaughtUp ? CatchUpPhase.CaughtUp : CatchUpPhase.Log,
+        };
 
     /// <summary>Completes the pending membership changes once the last one is committed.</summary>
     internal void EndChanges(LogIndex committed)

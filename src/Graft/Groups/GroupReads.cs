@@ -34,9 +34,19 @@ internal sealed class GroupReads
     private (Instant AskedAt, LogIndex Index) _confirmed = (Instant.DistantPast, LogIndex.Zero);
 
     internal GroupReads(
-        GroupServices services, GroupSettings settings, RaftCore core, ApplyPipeline apply, Applier applier,
-        LocalLog log, GroupMembers members, OutageWatch outage,
-        SkippedEntrySet skipped, PublishedView view, GroupMeters meters, GroupInbox inbox)
+        GroupServices services,
+        GroupSettings settings,
+        RaftCore core,
+        ApplyPipeline apply,
+        Applier applier,
+        LocalLog log,
+        GroupMembers members,
+        OutageWatch outage,
+        SkippedEntrySet skipped,
+        PublishedView view,
+        GroupMeters meters,
+        GroupInbox inbox
+    )
     {
         (_services, _settings, _core, _apply, _applier, _log) = (services, settings, core, apply, applier, log);
         (_members, _outage, _skipped, _view, _meters, _inbox) = (members, outage, skipped, view, meters, inbox);
@@ -62,10 +72,14 @@ internal sealed class GroupReads
 
     /// <summary>Waits until this node's state is as fresh as requested, then queries it. Thread-safe.</summary>
     internal ValueTask<QueryResult> ReadAsync(
-        ReadConsistency consistency, ReadOnlyMemory<byte>? query, TimeSpan timeout, CancellationToken cancellation,
+        ReadConsistency consistency,
+        ReadOnlyMemory<byte>? query,
+        TimeSpan timeout,
+        CancellationToken cancellation,
         Action<IStateMachine>? visit = null,
         TimeSpan answerTime = default,
-        Func<CancellationToken, ValueTask>? ask = null)
+        Func<CancellationToken, ValueTask>? ask = null
+    )
     {
         cancellation.ThrowIfCancellationRequested();
         if (_view.Now.IsWitness && !Planted.WitnessAnswersReads)
@@ -103,7 +117,8 @@ internal sealed class GroupReads
     private ReadFailedException HasNoState() =>
         new(
             RejectReason.ApplyHalted,
-            $"This node is a witness of {_settings.Group}: it votes and has no state to read. Ask another.");
+            $"This node is a witness of {_settings.Group}: it votes and has no state to read. Ask another."
+        );
 
     /// <summary>Starts the newly arrived reads.</summary>
     internal void Begin(List<PendingRead> reads, Instant now)
@@ -142,8 +157,9 @@ internal sealed class GroupReads
         TimeSpan left = read.Deadline - now;
         if (left <= TimeSpan.Zero)
         {
-            read.TryFail(new ReadFailedException(
-                RejectReason.TimedOut, "The deadline had passed before the read could begin."));
+            read.TryFail(
+                new ReadFailedException(RejectReason.TimedOut, "The deadline had passed before the read could begin.")
+            );
             return;
         }
 
@@ -169,9 +185,8 @@ internal sealed class GroupReads
         switch (result.Outcome)
         {
             case ReadOutcome.Confirmed:
-                read.Level = result.Level == ReadLevel.Lease
-                    ? ReadConsistencyKind.Lease
-                    : ReadConsistencyKind.Linearizable;
+                read.Level =
+                    result.Level == ReadLevel.Lease ? ReadConsistencyKind.Lease : ReadConsistencyKind.Linearizable;
                 FirstConfirmed ??= result.Level == ReadLevel.Linearizable ? result.Index : null;
                 if (read.AskedAt > _confirmed.AskedAt && result.Level == ReadLevel.Linearizable)
                 {
@@ -179,7 +194,9 @@ internal sealed class GroupReads
                 }
 
                 WaitToApply(
-                    read, Planted.ReadsTrustOwnCommit ? LogIndex.Min(_apply.Committed, result.Index) : result.Index);
+                    read,
+                    Planted.ReadsTrustOwnCommit ? LogIndex.Min(_apply.Committed, result.Index) : result.Index
+                );
                 break;
             case ReadOutcome.NotLeader when now < read.Deadline && !read.IsEnded:
                 // Nothing has been returned to the caller yet, so retrying is safe.
@@ -191,18 +208,26 @@ internal sealed class GroupReads
         }
     }
 
-    private Exception WhyNotConfirmed(ReadOutcome outcome, Instant now) => outcome switch
-    {
-        ReadOutcome.Overloaded =>
-            new OverloadedException($"As many reads wait in {_settings.Group} as may.", WriteIntake.RetryAfter),
-        ReadOutcome.NoLeader => new ReadFailedException(
-            RejectReason.NoLeader, $"Nobody was known to lead {_settings.Group} in time. {_outage.Explain(now)}"),
-        ReadOutcome.Stopped => new ReadFailedException(
-            RejectReason.Stopping, $"The log of this node has failed; {_settings.Group} answers local reads only."),
-        _ =>
-            new ReadFailedException(
-                RejectReason.TimedOut, $"No quorum of {_settings.Group} confirmed the read in time."),
-    };
+    private Exception WhyNotConfirmed(ReadOutcome outcome, Instant now) =>
+        outcome switch
+        {
+            ReadOutcome.Overloaded => new OverloadedException(
+                $"As many reads wait in {_settings.Group} as may.",
+                WriteIntake.RetryAfter
+            ),
+            ReadOutcome.NoLeader => new ReadFailedException(
+                RejectReason.NoLeader,
+                $"Nobody was known to lead {_settings.Group} in time. {_outage.Explain(now)}"
+            ),
+            ReadOutcome.Stopped => new ReadFailedException(
+                RejectReason.Stopping,
+                $"The log of this node has failed; {_settings.Group} answers local reads only."
+            ),
+            _ => new ReadFailedException(
+                RejectReason.TimedOut,
+                $"No quorum of {_settings.Group} confirmed the read in time."
+            ),
+        };
 
     private void WaitToApply(PendingRead read, LogIndex index)
     {
@@ -230,14 +255,18 @@ internal sealed class GroupReads
         // The entry may be waiting for a thread that is busy with log I/O.
         _applier.Wake();
         NextDeadline = Instant.Earlier(
-            NextDeadline, Instant.Earlier(read.Deadline, _services.Clock.Now + PendingRead.SweepInterval));
+            NextDeadline,
+            Instant.Earlier(read.Deadline, _services.Clock.Now + PendingRead.SweepInterval)
+        );
     }
 
     /// <summary>Submits the reads whose entries are now applied.</summary>
     internal void Release()
     {
-        while (_waiting.TryPeek(out PendingRead? read, out (LogIndex Index, ulong Order) wanted)
-            && wanted.Index <= _apply.Applied)
+        while (
+            _waiting.TryPeek(out PendingRead? read, out (LogIndex Index, ulong Order) wanted)
+            && wanted.Index <= _apply.Applied
+        )
         {
             _waiting.Dequeue();
             ServeUnlessLost(read, wanted.Index);
@@ -249,11 +278,14 @@ internal sealed class GroupReads
     {
         if (read.Consistency.Kind == ReadConsistencyKind.AtLeast && IndexGap.Holds(_skipped, index))
         {
-            read.TryFail(new ReadFailedException(
-                RejectReason.Superseded,
-                $"Entry {index} of {_settings.Group} was lost: the cluster has been recovered from a lost quorum "
-                    + "since. "
-                + "Read without waiting for it, and look whether your write is there."));
+            read.TryFail(
+                new ReadFailedException(
+                    RejectReason.Superseded,
+                    $"Entry {index} of {_settings.Group} was lost: the cluster has been recovered from a lost quorum "
+                        + "since. "
+                        + "Read without waiting for it, and look whether your write is there."
+                )
+            );
         }
         else if (_core.LogKind == LogKind.HeadersOnly && !Planted.WitnessAnswersReads)
         {
@@ -287,15 +319,20 @@ internal sealed class GroupReads
             if (now < read.Deadline)
             {
                 NextDeadline = Instant.Earlier(
-                    NextDeadline, Instant.Earlier(read.Deadline, now + PendingRead.SweepInterval));
+                    NextDeadline,
+                    Instant.Earlier(read.Deadline, now + PendingRead.SweepInterval)
+                );
                 _stillWaiting.Add((read, wanted));
             }
             else
             {
-                read.TryFail(new ReadFailedException(
-                    RejectReason.TimedOut,
-                    $"Entry {wanted.Index} wasn't applied here in time; {_core.Id} has applied up to "
-                        + $"{_apply.Applied}.{(_log.IsDiskFull ? " Its disk is full." : "")}"));
+                read.TryFail(
+                    new ReadFailedException(
+                        RejectReason.TimedOut,
+                        $"Entry {wanted.Index} wasn't applied here in time; {_core.Id} has applied up to "
+                            + $"{_apply.Applied}.{(_log.IsDiskFull ? " Its disk is full." : "")}"
+                    )
+                );
             }
         }
 

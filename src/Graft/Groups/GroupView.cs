@@ -4,8 +4,17 @@ namespace Graft;
 
 /// <summary>An immutable view of a group as of its last turn, readable from any thread.</summary>
 internal sealed record GroupView(
-    Role Role, Term Term, NodeId? Leader, LogIndex Commit, LogIndex Applied, LogIndex MembershipIndex, Membership Membership, bool IsWitness,
-    ApplyHaltedException? Halted, string? Divergence = null)
+    Role Role,
+    Term Term,
+    NodeId? Leader,
+    LogIndex Commit,
+    LogIndex Applied,
+    LogIndex MembershipIndex,
+    Membership Membership,
+    bool IsWitness,
+    ApplyHaltedException? Halted,
+    string? Divergence = null
+)
 {
     /// <summary>
     /// The index of the committed configuration that removed this node, if the node was notified of one.
@@ -26,10 +35,26 @@ internal sealed record GroupView(
 
     // Build the view in one allocation rather than by copy and modify: a busy group creates one in every turn.
     internal static GroupView Of(
-        RaftCore core, LogIndex applied = default, ApplyHaltedException? halted = null, string? divergence = null,
-        LogIndex? removed = null, bool isRestoring = false, int interruptions = 0) =>
+        RaftCore core,
+        LogIndex applied = default,
+        ApplyHaltedException? halted = null,
+        string? divergence = null,
+        LogIndex? removed = null,
+        bool isRestoring = false,
+        int interruptions = 0
+    ) =>
         new(
-            core.Role, core.Term, core.Leader, core.CommitIndex, applied, core.MembershipIndex, core.Membership, core.LogKind == LogKind.HeadersOnly, halted, divergence)
+            core.Role,
+            core.Term,
+            core.Leader,
+            core.CommitIndex,
+            applied,
+            core.MembershipIndex,
+            core.Membership,
+            core.LogKind == LogKind.HeadersOnly,
+            halted,
+            divergence
+        )
         {
             Removed = removed,
             IsRestoring = isRestoring,

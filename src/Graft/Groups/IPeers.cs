@@ -18,9 +18,7 @@ internal interface IPeers
     /// Signals that a node is now needed. If its connection is in reconnect backoff, the next attempt starts
     /// immediately.
     /// </summary>
-    void ReconnectNow(NodeId node)
-    {
-    }
+    void ReconnectNow(NodeId node) { }
 
     /// <summary>
     /// Returns when a node was last heard from, for any group, or the distant past if it has never been connected. A
@@ -63,9 +61,7 @@ internal interface IPeers
     /// <param name="group">The group.</param>
     /// <param name="holders">The nodes that have the state.</param>
     /// <param name="beyond">The last entry applied here. The snapshot must end after it.</param>
-    void FetchState(GroupActor group, IReadOnlyList<NodeId> holders, LogIndex beyond)
-    {
-    }
+    void FetchState(GroupActor group, IReadOnlyList<NodeId> holders, LogIndex beyond) { }
 
     /// <summary>Queries nodes for their applied indexes.</summary>
     /// <param name="group">The group.</param>
@@ -73,7 +69,11 @@ internal interface IPeers
     /// <param name="told">
     /// Receives the responses that arrive within a second. Nodes that don't respond are omitted.
     /// </param>
-    void QueryApplied(GroupId group, IReadOnlyList<NodeId> nodes, Action<IReadOnlyList<(NodeId Node, LogIndex Applied)>> told) => told([]);
+    void QueryApplied(
+        GroupId group,
+        IReadOnlyList<NodeId> nodes,
+        Action<IReadOnlyList<(NodeId Node, LogIndex Applied)>> told
+    ) => told([]);
 
     /// <summary>Cancels fetching a snapshot.</summary>
     void AbandonSnapshot(GroupId group, EntryId last);

@@ -7,8 +7,15 @@ namespace Graft;
 /// request.
 /// </summary>
 internal sealed class Leadership(
-    GroupServices services, GroupId id, RaftCore core, LeadershipDeferral deferral, OutageWatch outage,
-    GroupMeters meters, GroupInbox inbox, TimeSpan electionTimeout)
+    GroupServices services,
+    GroupId id,
+    RaftCore core,
+    LeadershipDeferral deferral,
+    OutageWatch outage,
+    GroupMeters meters,
+    GroupInbox inbox,
+    TimeSpan electionTimeout
+)
 {
     private static readonly CancellationToken Cancelled = new(canceled: true);
 
@@ -47,8 +54,9 @@ internal sealed class Leadership(
         while (true)
         {
             // Get the signal before checking the token, so that leadership gained in between is not missed.
-            TaskCompletionSource begun = LazyInitializer.EnsureInitialized(
-                ref _begun, static () => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            TaskCompletionSource begun = LazyInitializer.EnsureInitialized(ref _begun, static () =>
+                new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+            );
             if (LeadingToken is { IsCancellationRequested: false } leading)
             {
                 return leading;
@@ -80,45 +88,51 @@ internal sealed class Leadership(
     /// <param name="timeout">How long to try.</param>
     /// <param name="isLeaving">Whether this node cannot continue as leader.</param>
     internal Task<TransferResult> TransferAsync(NodeId? target, TimeSpan timeout, bool isLeaving) =>
-        inbox.InvokeAsync<TransferResult>((done, now) =>
-        {
-            TransferRefusal refusal = core.TransferLeadership(target, timeout, isLeaving, now);
-            if (refusal == TransferRefusal.None)
+        inbox.InvokeAsync<TransferResult>(
+            (done, now) =>
             {
-                _transfer = done;
+                TransferRefusal refusal = core.TransferLeadership(target, timeout, isLeaving, now);
+                if (refusal == TransferRefusal.None)
+                {
+                    _transfer = done;
+                }
+                else
+                {
+                    done.SetException(
+                        new RejectedException(
+                            refusal == TransferRefusal.NotLeader ? RejectReason.NotLeader : RejectReason.Malformed,
+                            Describe(refusal, target),
+                            core.Leader
+                        )
+                    );
+                }
             }
-            else
-            {
-                done.SetException(new RejectedException(
-                    refusal == TransferRefusal.NotLeader ? RejectReason.NotLeader : RejectReason.Malformed,
-                    Describe(refusal, target),
-                    core.Leader));
-            }
-        });
+        );
 
     // A cancelable wait completes wherever its task does. This wrapper's task completes on the caller's context.
     private static async Task HereAsync(Task work) => await work;
 
-    private string Describe(TransferRefusal refusal, NodeId? target) => refusal switch
-    {
-        TransferRefusal.NotLeader =>
-            $"{core.Id} doesn't lead {id}; ask "
+    private string Describe(TransferRefusal refusal, NodeId? target) =>
+        refusal switch
+        {
+            TransferRefusal.NotLeader => $"{core.Id} doesn't lead {id}; ask "
                 + $"{(core.Leader is { } leader ? leader.ToString() : "again once somebody does")}.",
-        TransferRefusal.InProgress => $"Leadership of {id} is being handed over already.",
-        TransferRefusal.NotEligible => $"{target} is no voter of {id} that stores payloads.",
-        TransferRefusal.AlreadyLeader => $"{target} leads {id} already.",
-        TransferRefusal.NobodyEligible when (target ?? core.Successor) is { } node && core.IsMemberHalted(node) =>
-            (target is null ? $"No other voter can lead {id} now: the state machine of {node} has halted"
-                : $"{node} can't lead {id}: its state machine has halted")
-                + ", so it would reject every write. Its log gives the cause. Nothing was changed.",
-        TransferRefusal.NobodyEligible when core.IsStateFarBehind(target) =>
-            $"{target?.ToString() ?? "The next leader"} would keep callers waiting: much of the log isn't applied "
-                + "there yet. Try again later. Nothing was changed.",
-        TransferRefusal.NobodyEligible when target is not null =>
-            $"{target} hasn't answered lately, so it can't take over. Nothing was changed.",
-        TransferRefusal.NobodyEligible => $"Nobody else can lead {id} now: no other voter has answered lately.",
-        _ => $"The log of {core.Id} has failed.",
-    };
+            TransferRefusal.InProgress => $"Leadership of {id} is being handed over already.",
+            TransferRefusal.NotEligible => $"{target} is no voter of {id} that stores payloads.",
+            TransferRefusal.AlreadyLeader => $"{target} leads {id} already.",
+            TransferRefusal.NobodyEligible when (target ?? core.Successor) is { } node && core.IsMemberHalted(node) => (
+                target is null
+                    ? $"No other voter can lead {id} now: the state machine of {node} has halted"
+                    : $"{node} can't lead {id}: its state machine has halted"
+            ) + ", so it would reject every write. Its log gives the cause. Nothing was changed.",
+            TransferRefusal.NobodyEligible when core.IsStateFarBehind(target) =>
+                $"{target?.ToString() ?? "The next leader"} would keep callers waiting: much of the log isn't applied "
+                    + "there yet. Try again later. Nothing was changed.",
+            TransferRefusal.NobodyEligible when target is not null =>
+                $"{target} hasn't answered lately, so it can't take over. Nothing was changed.",
+            TransferRefusal.NobodyEligible => $"Nobody else can lead {id} now: no other voter has answered lately.",
+            _ => $"The log of {core.Id} has failed.",
+        };
 
     internal void EndTransfer(in TransferResult result, Instant now)
     {
@@ -230,8 +244,10 @@ internal sealed class Leadership(
     /// <summary>Reports the differences between two views of the group.</summary>
     internal void Follow(GroupView before, GroupView after)
     {
-        if (IsCandidateOrLeader(after.Role)
-            && (!IsCandidateOrLeader(before.Role) || (after.Role == Role.Candidate && after.Term > before.Term)))
+        if (
+            IsCandidateOrLeader(after.Role)
+            && (!IsCandidateOrLeader(before.Role) || (after.Role == Role.Candidate && after.Term > before.Term))
+        )
         {
             meters.Node.Elections.Count(meters.Tag);
             services.Events?.Stands(id, after.Term);

@@ -11,8 +11,14 @@ namespace Graft;
 /// only one with the newest entries. A halted leader hands over as soon as a voter that isn't halted can take over.
 /// </remarks>
 internal sealed class LeadershipDeferral(
-    GroupServices services, GroupSettings settings, RaftCore core, ApplyPipeline apply, PoisonEntry poison,
-    LocalLog log, TimeSpan electionTimeout)
+    GroupServices services,
+    GroupSettings settings,
+    RaftCore core,
+    ApplyPipeline apply,
+    PoisonEntry poison,
+    LocalLog log,
+    TimeSpan electionTimeout
+)
 {
     // The retry interval, in election timeouts. If all nodes are halted, leadership rotates at this interval to no
     // effect.
@@ -82,9 +88,7 @@ internal sealed class LeadershipDeferral(
     {
         (_isAhead, _isReported, _retryAt) = (false, false, Instant.DistantPast);
         _clock.Compare(now);
-        NextDeadline = apply.Halted is null && !log.IsLowOnSpace
-            ? NextAttempt(now)
-            : now + (electionTimeout * Pause);
+        NextDeadline = apply.Halted is null && !log.IsLowOnSpace ? NextAttempt(now) : now + (electionTimeout * Pause);
     }
 
     /// <summary>Transfers leadership if a check is due and this node is unfit.</summary>
@@ -122,8 +126,10 @@ internal sealed class LeadershipDeferral(
         NodeId? target = _clock.Excess > TimeSpan.Zero ? FindBetterClock(now) : null;
 
         // Only a halted leader hands over to a halted voter: that one may have stopped at an entry that it can skip.
-        if (target is not null
-            || (_clock.Excess == TimeSpan.Zero && (apply.Halted is not null || core.HasRunningSuccessor)))
+        if (
+            target is not null
+            || (_clock.Excess == TimeSpan.Zero && (apply.Halted is not null || core.HasRunningSuccessor))
+        )
         {
             // Ignore a refusal: it means that no other node can take over now.
             core.TransferLeadership(target, electionTimeout, isLeaving: true, now);
@@ -140,8 +146,11 @@ internal sealed class LeadershipDeferral(
         (NodeId? found, TimeSpan least, TimeSpan latest) = (null, _clock.Excess, TimeSpan.MinValue);
         foreach ((Member? voter, TimeSpan offset) in clocks)
         {
-            if (voter is not { IsWitness: false, Role: MemberRole.Voter } || core.IsMemberHalted(voter.Value.Id)
-                || now - services.Peers.HeardAt(voter.Value.Id) >= electionTimeout)
+            if (
+                voter is not { IsWitness: false, Role: MemberRole.Voter }
+                || core.IsMemberHalted(voter.Value.Id)
+                || now - services.Peers.HeardAt(voter.Value.Id) >= electionTimeout
+            )
             {
                 continue;
             }

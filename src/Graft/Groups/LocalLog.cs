@@ -46,11 +46,26 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     private LogIndex _compactable;
 
     internal LocalLog(
-        GroupServices services, GroupSettings settings, RaftCore core, EntryTail tail, LogReader reader,
-        ApplyPipeline apply, GroupInbox inbox, bool isLossNoted)
+        GroupServices services,
+        GroupSettings settings,
+        RaftCore core,
+        EntryTail tail,
+        LogReader reader,
+        ApplyPipeline apply,
+        GroupInbox inbox,
+        bool isLossNoted
+    )
     {
         (_services, _settings, _core, _tail, Reader, _apply, _inbox, _isLossNoted) = (
-            services, settings, core, tail, reader, apply, inbox, isLossNoted);
+            services,
+            settings,
+            core,
+            tail,
+            reader,
+            apply,
+            inbox,
+            isLossNoted
+        );
         _lengths = new LogLengths((services.FindInLog(settings.Group)?.Sizes ?? []).AsSpan());
         if (core.NewestSnapshot is { } newest)
         {
@@ -114,8 +129,9 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
         ReadOnlySpan<StoredEntry> entries = received.Entries;
         LogIndex committed = _core.CommitIndex;
         int known = 0;
-        while (known < entries.Length
-            && (entries[known].Id.Index <= committed || _core.Log.Contains(entries[known].Id)))
+        while (
+            known < entries.Length && (entries[known].Id.Index <= committed || _core.Log.Contains(entries[known].Id))
+        )
         {
             known++;
         }
@@ -215,7 +231,10 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
             }
 
             var entry = StoredEntry.Born(
-                own.Id, own.Membership is null ? EntryKind.NoOp : EntryKind.Membership, payload);
+                own.Id,
+                own.Membership is null ? EntryKind.NoOp : EntryKind.Membership,
+                payload
+            );
             _tail.Append(new ReadOnlySpan<StoredEntry>(in entry), block);
         }
     }
@@ -360,7 +379,9 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     /// <summary>Handles the results of disk writes.</summary>
     /// <returns>The error if the log has failed; otherwise null.</returns>
     internal StorageFailedException? HandleResults(
-        List<(LogWrite Write, Exception? Failure, bool IsNoSpace)> answers, Instant now)
+        List<(LogWrite Write, Exception? Failure, bool IsNoSpace)> answers,
+        Instant now
+    )
     {
         foreach ((LogWrite write, Exception? failure, bool isNoSpace) in answers)
         {
@@ -386,7 +407,10 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
             else
             {
                 Invariant.Check(
-                    _isFull && write is { Start: not null, Count: 0 }, write.Batch, _writes.Peek().Write.Batch);
+                    _isFull && write is { Start: not null, Count: 0 },
+                    write.Batch,
+                    _writes.Peek().Write.Batch
+                );
                 _wentAhead.Add(write);
             }
 

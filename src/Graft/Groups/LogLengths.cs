@@ -22,7 +22,7 @@ internal sealed class LogLengths
         {
             // A run may span a whole segment. Split it, assuming that its entries have equal size.
             ulong entries = (ulong)Math.Max(1, Step / Math.Max(1, run.MeanBytes));
-            for (ulong last = run.First.Value - 1; last < run.Last.Value;)
+            for (ulong last = run.First.Value - 1; last < run.Last.Value; )
             {
                 ulong count = Math.Min(entries, run.Last.Value - last);
                 last += count;

@@ -77,11 +77,16 @@ internal sealed class LogReader(GroupServices services, GroupId group, GroupInbo
 
     // The buffer belongs to this read alone, so the result may reference its bytes.
     private static LogLine Describe(StoredEntry entry) =>
-        entry.Kind == EntryKind.Command && !entry.IsHeaderOnly
-            && EntryEnvelope.TryRead(entry.Payload, out EntryEnvelope envelope, out ReadOnlyMemory<byte> command)
+        entry.Kind == EntryKind.Command
+        && !entry.IsHeaderOnly
+        && EntryEnvelope.TryRead(entry.Payload, out EntryEnvelope envelope, out ReadOnlyMemory<byte> command)
             ? new LogLine(
-                entry.Id, $"{envelope.Form}", DateTimeOffset.UnixEpoch.AddTicks(envelope.WallTicks), envelope.Session,
+                entry.Id,
+                $"{envelope.Form}",
+                DateTimeOffset.UnixEpoch.AddTicks(envelope.WallTicks),
+                envelope.Session,
                 envelope.Sequence,
-                envelope.Form == WriteForm.Command ? command : default)
+                envelope.Form == WriteForm.Command ? command : default
+            )
             : new LogLine(entry.Id, $"{entry.Kind}", null, 0, 0, default);
 }

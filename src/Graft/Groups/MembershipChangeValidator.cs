@@ -18,7 +18,8 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
     /// <param name="next">The configuration that the core would append.</param>
     internal MembersPlan Validate(MembershipRefusal refusal, Membership next)
     {
-        bool isMoveOnly = request.Change.Edits.IsEmpty && !request.Addresses.IsEmpty && refusal == MembershipRefusal.NothingToChange;
+        bool isMoveOnly =
+            request.Change.Edits.IsEmpty && !request.Addresses.IsEmpty && refusal == MembershipRefusal.NothingToChange;
         refusal = isMoveOnly ? MembershipRefusal.None : refusal;
         Membership after = refusal == MembershipRefusal.None ? Settled(next) : view.Membership;
         NodeId? successor = null;
@@ -43,7 +44,10 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             After = refusal == MembershipRefusal.None ? after : view.Membership,
             Successor = successor,
             Refusal = refusal,
-            Why = refusal == MembershipRefusal.None ? "" : $"The change \"{request.Change}\" of {view.Membership} was refused: {Explain(refusal, next)}.",
+            Why =
+                refusal == MembershipRefusal.None
+                    ? ""
+                    : $"The change \"{request.Change}\" of {view.Membership} was refused: {Explain(refusal, next)}.",
             Warnings = refusal == MembershipRefusal.None ? [.. _warnings] : [],
         };
     }
@@ -51,8 +55,14 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
     /// <summary>
     /// Returns the final form of a configuration: no longer joint, with all joining members promoted to voters.
     /// </summary>
-    private static Membership Settled(Membership next) => Membership.Of((next.IsJoint ? next.LeaveJoint() : next).Members.ToArray()
-        .Select(static member => member.Role == MemberRole.Joining ? member with { Role = MemberRole.Voter } : member));
+    private static Membership Settled(Membership next) =>
+        Membership.Of(
+            (next.IsJoint ? next.LeaveJoint() : next)
+                .Members.ToArray()
+                .Select(static member =>
+                    member.Role == MemberRole.Joining ? member with { Role = MemberRole.Voter } : member
+                )
+        );
 
     private static bool VotesAfter(Membership next, NodeId node) => next.Find(node) is { Role: MemberRole.Voter };
 
@@ -73,7 +83,12 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
 
         if (request.Force)
         {
-            _warnings.Add(new PlanWarning(PlanWarningKind.NoAddress, $"Nobody has said where {lost} is; until it says so itself, nothing reaches it."));
+            _warnings.Add(
+                new PlanWarning(
+                    PlanWarningKind.NoAddress,
+                    $"Nobody has said where {lost} is; until it says so itself, nothing reaches it."
+                )
+            );
             return MembershipRefusal.None;
         }
 
@@ -81,7 +96,10 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
     }
 
     private bool IsAdded(NodeId node) =>
-        request.Change.Edits.Any(edit => edit.Node == node && edit.Verb is MembershipVerb.Add or MembershipVerb.AddLearner or MembershipVerb.AddWitness);
+        request.Change.Edits.Any(edit =>
+            edit.Node == node
+            && edit.Verb is MembershipVerb.Add or MembershipVerb.AddLearner or MembershipVerb.AddWitness
+        );
 
     /// <summary>
     /// Returns whether the replicated address book has an address for a node that is not a member yet.
@@ -115,7 +133,12 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
 
         if (request.Force)
         {
-            _warnings.Add(new PlanWarning(PlanWarningKind.QuorumUnreachable, $"{DescribeReachable(next)}. The change is made by force and may never be done."));
+            _warnings.Add(
+                new PlanWarning(
+                    PlanWarningKind.QuorumUnreachable,
+                    $"{DescribeReachable(next)}. The change is made by force and may never be done."
+                )
+            );
             return MembershipRefusal.None;
         }
 
@@ -126,28 +149,42 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
     {
         if (successor is { } next)
         {
-            _warnings.Add(new PlanWarning(PlanWarningKind.LeaderLeaves, $"{view.Leader} leads, and hands leadership to {next} first."));
+            _warnings.Add(
+                new PlanWarning(
+                    PlanWarningKind.LeaderLeaves,
+                    $"{view.Leader} leads, and hands leadership to {next} first."
+                )
+            );
             return MembershipRefusal.None;
         }
 
         if (request.Force)
         {
-            _warnings.Add(new PlanWarning(PlanWarningKind.LeaderLeaves, $"{view.Leader} leads, and goes by force although nobody can follow it now."));
+            _warnings.Add(
+                new PlanWarning(
+                    PlanWarningKind.LeaderLeaves,
+                    $"{view.Leader} leads, and goes by force although nobody can follow it now."
+                )
+            );
             return MembershipRefusal.None;
         }
 
         return MembershipRefusal.HandoverFailed;
     }
 
-    private NodeId? BestSuccessor(Membership next) => view.Members
-        .Where(member => member.Node != view.Leader
-            && member.Member is { Role: MemberRole.Voter, IsWitness: false }
-            && VotesAfter(next, member.Node)
-            && member.IsReachable
-            && !IsHalted(member.Node)
-            && member.Phase is CatchUpPhase.Log or CatchUpPhase.CaughtUp)
-        .OrderByDescending(static member => member.Match)
-        .FirstOrDefault()?.Node;
+    private NodeId? BestSuccessor(Membership next) =>
+        view
+            .Members.Where(member =>
+                member.Node != view.Leader
+                && member.Member is { Role: MemberRole.Voter, IsWitness: false }
+                && VotesAfter(next, member.Node)
+                && member.IsReachable
+                && !IsHalted(member.Node)
+                && member.Phase is CatchUpPhase.Log or CatchUpPhase.CaughtUp
+            )
+            .OrderByDescending(static member => member.Match)
+            .FirstOrDefault()
+            ?.Node;
 
     private NodeId? FindHaltedVoter(Membership next) =>
         view.Members.FirstOrDefault(member => VotesAfter(next, member.Node) && IsHalted(member.Node))?.Node;
@@ -169,11 +206,17 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
         bool changesVoters = isChanged || quorum.Voters != view.Membership.Quorum.Incoming.Voters;
         if (changesVoters && quorum.Tolerance == 0)
         {
-            Add(PlanWarningKind.ToleratesNothing, quorum.Voters == 1 ? "The only voter may not fail." : $"None of the {quorum.Voters} voters may fail.");
+            Add(
+                PlanWarningKind.ToleratesNothing,
+                quorum.Voters == 1 ? "The only voter may not fail." : $"None of the {quorum.Voters} voters may fail."
+            );
         }
         else if (changesVoters && quorum.Voters % 2 == 0)
         {
-            Add(PlanWarningKind.EvenVoters, $"{quorum.Voters} voters can lose {quorum.Tolerance}, no more than {quorum.Voters - 1} can.");
+            Add(
+                PlanWarningKind.EvenVoters,
+                $"{quorum.Voters} voters can lose {quorum.Tolerance}, no more than {quorum.Voters - 1} can."
+            );
         }
 
         foreach (MemberView member in view.Members)
@@ -183,10 +226,14 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
                 continue;
             }
 
-            string silent = $"{member.Node} hasn't answered for {member.SilentFor.TotalSeconds.ToString("0.0", System.Globalization.CultureInfo.InvariantCulture)} s";
+            string silent =
+                $"{member.Node} hasn't answered for {member.SilentFor.TotalSeconds.ToString("0.0", System.Globalization.CultureInfo.InvariantCulture)} s";
             if (!after.Contains(member.Node))
             {
-                Add(PlanWarningKind.RemovedUnreachable, $"{silent}; it can't be told that it is removed, and finds out when it comes back.");
+                Add(
+                    PlanWarningKind.RemovedUnreachable,
+                    $"{silent}; it can't be told that it is removed, and finds out when it comes back."
+                );
             }
             else if (after.IsVoter(member.Node))
             {
@@ -194,7 +241,12 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             }
         }
 
-        if (changesVoters && quorum.Tolerance > 0 && CountReachable(after) == quorum.Size && _warnings.Any(static warning => warning.Kind == PlanWarningKind.VoterUnreachable))
+        if (
+            changesVoters
+            && quorum.Tolerance > 0
+            && CountReachable(after) == quorum.Size
+            && _warnings.Any(static warning => warning.Kind == PlanWarningKind.VoterUnreachable)
+        )
         {
             Add(PlanWarningKind.NoVoterToSpare, $"{DescribeReachable(after)}: none of them may fail.");
         }
@@ -204,49 +256,76 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
 
     private string DescribeReachable(Membership next)
     {
-        string silent = string.Join(", ", next.IncomingVoters.ToArray().Where(voter => view.Find(voter) is not { IsReachable: true }));
+        string silent = string.Join(
+            ", ",
+            next.IncomingVoters.ToArray().Where(voter => view.Find(voter) is not { IsReachable: true })
+        );
         return $"{CountReachable(next)} of {next.IncomingVoters.Length} voters answer ({silent} don't), and {next.Quorum.Incoming.Size} are needed";
     }
 
-    private string Explain(MembershipRefusal refusal, Membership next) => refusal switch
-    {
-        MembershipRefusal.ChangeInProgress => $"the change at index {view.Index} isn't done yet; wait for it",
-        MembershipRefusal.NoOwnTermCommit => "the leader is new and has committed nothing yet; ask again in a moment",
-        MembershipRefusal.IndexMismatch => $"the configuration is the one of index {view.Index} by now, not that of index {request.Expected}; look at it and decide anew",
-        MembershipRefusal.TransferInProgress => "leadership is being handed over; ask the next leader",
-        MembershipRefusal.Overloaded => "too many entries are uncommitted; ask again in a moment",
-        MembershipRefusal.NothingToChange => "it changes nothing",
-        MembershipRefusal.EditedTwice => $"it speaks of {Culprit(edit => request.Change.Edits.Count(other => other.Node == edit.Node) > 1)} twice; one line says what becomes of a node",
-        MembershipRefusal.AlreadyMember => $"{Culprit(edit => IsAdded(edit.Node) && view.Membership.Contains(edit.Node))} is a member already; promote or demote it instead",
-        MembershipRefusal.NotMember => $"{NonMemberName()} is no member",
-        MembershipRefusal.NotLearner => $"{Culprit(edit => edit.Verb == MembershipVerb.Promote && view.Membership.IsVoter(edit.Node))} votes already; only a learner can be promoted",
-        MembershipRefusal.NotVoter => $"{Culprit(edit => edit.Verb == MembershipVerb.Demote && !view.Membership.IsVoter(edit.Node))} doesn't vote; only a voter can be demoted",
-        MembershipRefusal.NotCaughtUp => $"{DescribeSlow()}, and a quorum with it in might not be able to commit; wait until it has caught up",
-        MembershipRefusal.NoVoterLeft => "no voter that stores payloads would be left; add another one first",
-        MembershipRefusal.TooManyWitnesses => "witnesses alone would make a quorum, and a commit might be stored "
-            + "nowhere; add voters that store payloads, or first remove a witness that is lost",
-        MembershipRefusal.TooManyMembers => $"there would be more than {Membership.MembersMax} members",
-        MembershipRefusal.NoAddress => $"nobody has said where {FirstWithoutAddress()} is; give its address with the change, or start it so that it joins by itself",
-        MembershipRefusal.QuorumUnreachable => $"{DescribeReachable(next)}, so it might never be done; bring them back first, or use force",
-        MembershipRefusal.HandoverFailed when FindHaltedVoter(next) is { } halted =>
-            $"{view.Leader} leads and would lose its vote, and no remaining voter can take over: the state machine of "
-                + $"{halted} has halted; repair that node first, or use force",
-        MembershipRefusal.HandoverFailed => $"{view.Leader} leads and would lose its vote, and no voter that stays has answered lately and could lead; bring one back first, or use force",
-        _ => $"the log of {view.Leader} has failed",
-    };
+    private string Explain(MembershipRefusal refusal, Membership next) =>
+        refusal switch
+        {
+            MembershipRefusal.ChangeInProgress => $"the change at index {view.Index} isn't done yet; wait for it",
+            MembershipRefusal.NoOwnTermCommit =>
+                "the leader is new and has committed nothing yet; ask again in a moment",
+            MembershipRefusal.IndexMismatch =>
+                $"the configuration is the one of index {view.Index} by now, not that of index {request.Expected}; look at it and decide anew",
+            MembershipRefusal.TransferInProgress => "leadership is being handed over; ask the next leader",
+            MembershipRefusal.Overloaded => "too many entries are uncommitted; ask again in a moment",
+            MembershipRefusal.NothingToChange => "it changes nothing",
+            MembershipRefusal.EditedTwice =>
+                $"it speaks of {Culprit(edit => request.Change.Edits.Count(other => other.Node == edit.Node) > 1)} twice; one line says what becomes of a node",
+            MembershipRefusal.AlreadyMember =>
+                $"{Culprit(edit => IsAdded(edit.Node) && view.Membership.Contains(edit.Node))} is a member already; promote or demote it instead",
+            MembershipRefusal.NotMember => $"{NonMemberName()} is no member",
+            MembershipRefusal.NotLearner =>
+                $"{Culprit(edit => edit.Verb == MembershipVerb.Promote && view.Membership.IsVoter(edit.Node))} votes already; only a learner can be promoted",
+            MembershipRefusal.NotVoter =>
+                $"{Culprit(edit => edit.Verb == MembershipVerb.Demote && !view.Membership.IsVoter(edit.Node))} doesn't vote; only a voter can be demoted",
+            MembershipRefusal.NotCaughtUp =>
+                $"{DescribeSlow()}, and a quorum with it in might not be able to commit; wait until it has caught up",
+            MembershipRefusal.NoVoterLeft => "no voter that stores payloads would be left; add another one first",
+            MembershipRefusal.TooManyWitnesses => "witnesses alone would make a quorum, and a commit might be stored "
+                + "nowhere; add voters that store payloads, or first remove a witness that is lost",
+            MembershipRefusal.TooManyMembers => $"there would be more than {Membership.MembersMax} members",
+            MembershipRefusal.NoAddress =>
+                $"nobody has said where {FirstWithoutAddress()} is; give its address with the change, or start it so that it joins by itself",
+            MembershipRefusal.QuorumUnreachable =>
+                $"{DescribeReachable(next)}, so it might never be done; bring them back first, or use force",
+            MembershipRefusal.HandoverFailed when FindHaltedVoter(next) is { } halted =>
+                $"{view.Leader} leads and would lose its vote, and no remaining voter can take over: the state machine of "
+                    + $"{halted} has halted; repair that node first, or use force",
+            MembershipRefusal.HandoverFailed =>
+                $"{view.Leader} leads and would lose its vote, and no voter that stays has answered lately and could lead; bring one back first, or use force",
+            _ => $"the log of {view.Leader} has failed",
+        };
 
-    private string Culprit(Func<MembershipEdit, bool> isIt) => request.Change.Edits.Where(isIt).Select(static edit => edit.Node.ToString()).FirstOrDefault() ?? "a node";
+    private string Culprit(Func<MembershipEdit, bool> isIt) =>
+        request.Change.Edits.Where(isIt).Select(static edit => edit.Node.ToString()).FirstOrDefault() ?? "a node";
 
     private string NonMemberName()
     {
-        ImmutableArray<NodeId> named = [.. request.Change.Edits.Where(edit => !IsAdded(edit.Node)).Select(static edit => edit.Node), .. request.Addresses.Select(static row => row.Node)];
-        return named.Where(node => !view.Membership.Contains(node) && !IsAdded(node)).Select(static node => node.ToString()).FirstOrDefault() ?? "a node that it speaks of";
+        ImmutableArray<NodeId> named =
+        [
+            .. request.Change.Edits.Where(edit => !IsAdded(edit.Node)).Select(static edit => edit.Node),
+            .. request.Addresses.Select(static row => row.Node),
+        ];
+        return named
+            .Where(node => !view.Membership.Contains(node) && !IsAdded(node))
+            .Select(static node => node.ToString())
+            .FirstOrDefault()
+            ?? "a node that it speaks of";
     }
 
     private string DescribeSlow()
     {
-        MemberView? slow = request.Change.Edits.Where(static edit => edit.Verb == MembershipVerb.Promote).Select(edit => view.Find(edit.Node))
+        MemberView? slow = request
+            .Change.Edits.Where(static edit => edit.Verb == MembershipVerb.Promote)
+            .Select(edit => view.Find(edit.Node))
             .FirstOrDefault(static member => member is not { Phase: CatchUpPhase.CaughtUp, IsReachable: true });
-        return slow is null ? "the learner hasn't caught up" : $"{slow.Node} hasn't caught up ({slow.Lag} entries behind, {slow.Phase})";
+        return slow is null
+            ? "the learner hasn't caught up"
+            : $"{slow.Node} hasn't caught up ({slow.Lag} entries behind, {slow.Phase})";
     }
 }

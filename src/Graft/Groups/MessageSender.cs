@@ -9,7 +9,12 @@ namespace Graft;
 /// from the log.
 /// </summary>
 internal sealed class MessageSender(
-    GroupServices services, GroupId group, RaftCore core, EntryTail tail, LogReader reader)
+    GroupServices services,
+    GroupId group,
+    RaftCore core,
+    EntryTail tail,
+    LogReader reader
+)
 {
     // The entries of the message that is being sent.
     private readonly List<StoredEntry> _entries = [];
@@ -98,8 +103,8 @@ internal sealed class MessageSender(
         }
 
         bool isWhole = count > 0 && entries[count - 1].Id.Index == order.Last;
-        bool isSendable = count > 0 && core.Role == Role.Leader && order.Term == core.Term
-            && (isWhole || order.HostClips);
+        bool isSendable =
+            count > 0 && core.Role == Role.Leader && order.Term == core.Term && (isWhole || order.HostClips);
         if (isSendable)
         {
             LogIndex last = entries[count - 1].Id.Index;
@@ -156,7 +161,7 @@ internal sealed class MessageSender(
 
     private void SendWaiting(NodeId to, Instant now)
     {
-        for (int i = 0; i < _waiting.Count && !_loading.Contains(to);)
+        for (int i = 0; i < _waiting.Count && !_loading.Contains(to); )
         {
             if (_waiting[i].To == to)
             {

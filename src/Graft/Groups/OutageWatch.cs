@@ -30,8 +30,12 @@ internal sealed class OutageWatch(GroupSettings settings, RaftCore core, Func<In
     /// <returns>A description of the outage, or null if a leader may be elected or no check was made.</returns>
     internal string? Consider(bool isAwaited, Instant now)
     {
-        if (core.Leader is not null || settings.OutageTimeout == TimeSpan.MaxValue || core.Membership.Members.IsEmpty
-            || core.IsRetired)
+        if (
+            core.Leader is not null
+            || settings.OutageTimeout == TimeSpan.MaxValue
+            || core.Membership.Members.IsEmpty
+            || core.IsRetired
+        )
         {
             if (NextDeadline != Instant.Never)
             {

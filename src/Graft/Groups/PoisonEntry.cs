@@ -51,8 +51,18 @@ internal sealed class PoisonEntry
     private bool _isAskingOthers;
 
     internal PoisonEntry(
-        GroupServices services, GroupId id, RaftCore core, ApplyPipeline apply, Applier applier, LogReader reader,
-        Snapshotter snapshots, PublishedView view, GroupInbox inbox, IGroupControl group, ApplyCrashMarker note)
+        GroupServices services,
+        GroupId id,
+        RaftCore core,
+        ApplyPipeline apply,
+        Applier applier,
+        LogReader reader,
+        Snapshotter snapshots,
+        PublishedView view,
+        GroupInbox inbox,
+        IGroupControl group,
+        ApplyCrashMarker note
+    )
     {
         (_services, _id, _core, _apply, _applier) = (services, id, core, apply, applier);
         (_reader, _snapshots, _view, _inbox, _group, _heldBack) = (reader, snapshots, view, inbox, group, note.Held);
@@ -67,7 +77,9 @@ internal sealed class PoisonEntry
 
     /// <summary>The entry at which this group is stuck, or zero if it is not known.</summary>
     internal LogIndex StoppedAt =>
-        _apply.IsHolding ? _heldBack.Index : _thrownAt.First == _thrownAt.Last ? _thrownAt.First : LogIndex.Zero;
+        _apply.IsHolding ? _heldBack.Index
+        : _thrownAt.First == _thrownAt.Last ? _thrownAt.First
+        : LogIndex.Zero;
 
     /// <summary>
     /// Whether committed entries are delayed because the first of them may crash the process. A leader in this state
@@ -103,8 +115,12 @@ internal sealed class PoisonEntry
             return;
         }
 
-        if (_heldBack == EntryId.Zero || _apply.Halted is not null || _apply.IsRestoring
-            || _apply.Committed < _heldBack.Index)
+        if (
+            _heldBack == EntryId.Zero
+            || _apply.Halted is not null
+            || _apply.IsRestoring
+            || _apply.Committed < _heldBack.Index
+        )
         {
             return;
         }
@@ -139,7 +155,8 @@ internal sealed class PoisonEntry
             _isSuspectReported = true;
             ReportNotice(
                 $"The last processes ended while {_id} applied entry {_suspect}. "
-                + "This one runs without it for a moment: if it ends meanwhile, the entry isn't the cause.");
+                    + "This one runs without it for a moment: if it ends meanwhile, the entry isn't the cause."
+            );
         }
     }
 
@@ -152,14 +169,16 @@ internal sealed class PoisonEntry
                 _heldBack.Index,
                 $"Each time that it was applied the process ended, {ApplyCrashMarker.CrashesMax} times in succession, "
                     + "so it isn't tried again. "
-                + "Votes go on, and so do local reads and backups, of the state before it. "
-                + $"'graft log show {_heldBack.Index}' says what it is. Another version of the program or the state "
+                    + "Votes go on, and so do local reads and backups, of the state before it. "
+                    + $"'graft log show {_heldBack.Index}' says what it is. Another version of the program or the state "
                     + "machine tries again; "
-                + $"so does this one, if the file '{ApplyCrashMarker.PathOf(_id)}' in its data directory is deleted "
-                + $"while it's stopped. If none can apply it, 'graft log skip {_heldBack.Index}' has all nodes go "
-                    + "on without it. More: 'graft help crash-loop'."),
+                    + $"so does this one, if the file '{ApplyCrashMarker.PathOf(_id)}' in its data directory is deleted "
+                    + $"while it's stopped. If none can apply it, 'graft log skip {_heldBack.Index}' has all nodes go "
+                    + "on without it. More: 'graft help crash-loop'."
+            ),
             now,
-            isHolding: true);
+            isHolding: true
+        );
         if (ListOthersWithState() is { Count: > 0 } others)
         {
             _group.FetchState(others, _heldBack.Index.Previous);
@@ -188,7 +207,8 @@ internal sealed class PoisonEntry
         {
             Resume(
                 $"{_id} has the state of another node as of entry {snapshot}, which is past entry {_heldBack}: it "
-                + "goes on.");
+                    + "goes on."
+            );
         }
     }
 
@@ -211,8 +231,9 @@ internal sealed class PoisonEntry
         if (!_apply.IsHolding && _others is null && !_isAskingOthers)
         {
             _isAskingOthers = true;
-            _services.Peers.QueryApplied(
-                _id, ListOthersWithState(), told => _inbox.Post(_ => (_isAskingOthers, _others) = (false, told)));
+            _services.Peers.QueryApplied(_id, ListOthersWithState(), told =>
+                _inbox.Post(_ => (_isAskingOthers, _others) = (false, told))
+            );
         }
 
         return _apply.IsHolding || _others is not null;
@@ -249,7 +270,7 @@ internal sealed class PoisonEntry
             {
                 return $"{node} has carried out entry {entry}, so nothing has to be passed over. "
                     + $"Update the program of the nodes that have stopped there to that of {node}, and start them "
-                        + "again.";
+                    + "again.";
             }
         }
 
@@ -319,8 +340,10 @@ internal sealed class PoisonEntry
         bool wasRebuilding = _apply.EndRebuilding();
         _thrownAt = why.LastSuspect == LogIndex.Zero ? default : (why.FirstSuspect, why.LastSuspect);
         _searched = why.LastSuspect;
-        if (_thrownAt.First < _thrownAt.Last
-            && !_apply.TryRebuild(_thrownAt.Last, skip: LogIndex.Zero, alone: _thrownAt.First))
+        if (
+            _thrownAt.First < _thrownAt.Last
+            && !_apply.TryRebuild(_thrownAt.Last, skip: LogIndex.Zero, alone: _thrownAt.First)
+        )
         {
             // The next start identifies the failing entry.
             WriteCrashMarker(_thrownAt.Last, isHeld: false);
@@ -342,10 +365,13 @@ internal sealed class PoisonEntry
         _thrownAt = default;
         _group.Halt(
             new ApplyHaltedException(
-                _id, entry,
+                _id,
+                entry,
                 "The log says to pass this entry over, and this state machine can't begin anew by itself. Start "
-                + "this node again: it goes on without the entry."),
-            now);
+                    + "this node again: it goes on without the entry."
+            ),
+            now
+        );
     }
 
     /// <summary>Whether the state can be rebuilt from a point before the given entry.</summary>
@@ -364,9 +390,11 @@ internal sealed class PoisonEntry
         }
 
         bool isWithout = _passedOver == _apply.RebuildsThrough;
-        Resume(isWithout
-            ? $"{_id} goes on without entry {_passedOver}."
-            : $"The state of {_id} was made anew, and no entry has failed this time: it goes on.");
+        Resume(
+            isWithout
+                ? $"{_id} goes on without entry {_passedOver}."
+                : $"The state of {_id} was made anew, and no entry has failed this time: it goes on."
+        );
         if (isWithout)
         {
             // Take a snapshot. Otherwise the next start would hit the entry again and repeat the whole procedure.

@@ -28,8 +28,15 @@ internal sealed class PublishedView(GroupView first)
     /// Publishes immediately that the state machine has halted, before waiting callers are failed. Null publishes that
     /// it has resumed.
     /// </summary>
-    internal void SetHalted(ApplyHaltedException? why) => Volatile.Write(
-        ref _view, _view with { Halted = why, Interruptions = _view.Interruptions + (why is null ? 0 : 1) });
+    internal void SetHalted(ApplyHaltedException? why) =>
+        Volatile.Write(
+            ref _view,
+            _view with
+            {
+                Halted = why,
+                Interruptions = _view.Interruptions + (why is null ? 0 : 1),
+            }
+        );
 
     internal void SetDivergence(string? divergence) =>
         Volatile.Write(ref _view, _view with { Divergence = divergence });
@@ -40,11 +47,17 @@ internal sealed class PublishedView(GroupView first)
     {
         Volatile.Write(ref _readable, LogIndex.Min(core.CommitIndex, core.DurableIndex).Value);
         GroupView before = _view;
-        if (before.Role == core.Role && before.Term == core.Term && before.Leader == core.Leader
+        if (
+            before.Role == core.Role
+            && before.Term == core.Term
+            && before.Leader == core.Leader
             && before.Commit == core.CommitIndex
-            && before.Applied == applied && ReferenceEquals(before.Membership, core.Membership)
-            && before.Removed == removedAt && before.IsRestoring == isRestoring
-            && before.CopyShortage == core.CopyShortage)
+            && before.Applied == applied
+            && ReferenceEquals(before.Membership, core.Membership)
+            && before.Removed == removedAt
+            && before.IsRestoring == isRestoring
+            && before.CopyShortage == core.CopyShortage
+        )
         {
             return null;
         }
@@ -52,7 +65,8 @@ internal sealed class PublishedView(GroupView first)
         int interruptions = before.Interruptions + (isRestoring && !before.IsRestoring ? 1 : 0);
         Volatile.Write(
             ref _view,
-            GroupView.Of(core, applied, before.Halted, before.Divergence, removedAt, isRestoring, interruptions));
+            GroupView.Of(core, applied, before.Halted, before.Divergence, removedAt, isRestoring, interruptions)
+        );
         return before;
     }
 

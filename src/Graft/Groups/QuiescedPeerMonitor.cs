@@ -29,7 +29,12 @@ internal sealed class QuiescedPeerMonitor : Actor, IDeadline
     private readonly List<GroupQuiescence> _woken = [];
 
     internal QuiescedPeerMonitor(
-        NodeScheduler scheduler, INodeFailure failure, NodeClock clock, DeadlineQueue deadlines, IPeers peers)
+        NodeScheduler scheduler,
+        INodeFailure failure,
+        NodeClock clock,
+        DeadlineQueue deadlines,
+        IPeers peers
+    )
         : base(scheduler, failure) => (_clock, _deadlines, _peers) = (clock, deadlines, peers);
 
     Instant IDeadline.QueuedFor { get; set; } = Instant.Never;

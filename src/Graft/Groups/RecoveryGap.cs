@@ -30,8 +30,13 @@ internal sealed class RecoveryGap(GroupServices services, GroupSettings settings
         {
             Membership membership = restored.Memberships[i].Membership;
             Membership before = i > 0 ? restored.Memberships[i - 1].Membership : restored.MembershipAtStart.Membership;
-            if (next == BootstrapIndex || membership.Epoch.Number <= before.Epoch.Number || membership.IsJoint
-                || membership.IncomingVoters is not [var only] || only != self)
+            if (
+                next == BootstrapIndex
+                || membership.Epoch.Number <= before.Epoch.Number
+                || membership.IsJoint
+                || membership.IncomingVoters is not [var only]
+                || only != self
+            )
             {
                 break;
             }
@@ -49,8 +54,10 @@ internal sealed class RecoveryGap(GroupServices services, GroupSettings settings
     /// </summary>
     /// <remarks>Such a state is kept, and no entry from the log is applied on top of it.</remarks>
     internal static bool IsAheadOfLog(RaftCore core, EntryId applied) =>
-        core.AwaitsGap && applied != EntryId.Zero && applied.Index >= core.Log.Base.Index
-            && !core.Log.Contains(applied);
+        core.AwaitsGap
+        && applied != EntryId.Zero
+        && applied.Index >= core.Log.Base.Index
+        && !core.Log.Contains(applied);
 
     /// <summary>
     /// Whether the gap's snapshot can be taken now. If it never can, the log continues without a gap.
@@ -84,7 +91,8 @@ internal sealed class RecoveryGap(GroupServices services, GroupSettings settings
         core.CrossGap(snapshot, now);
         ReportNotice(
             $"{settings.Group} was recovered from a lost quorum. Its log goes on at index {snapshot.Last.Index}, so "
-            + "that no index of a lost entry is given out again.");
+                + "that no index of a lost entry is given out again."
+        );
     }
 
     /// <summary>Whether a snapshot is the one that ends with the gap.</summary>
@@ -95,15 +103,18 @@ internal sealed class RecoveryGap(GroupServices services, GroupSettings settings
         RetryAt = services.Clock.Now + RetryPause;
         ReportNotice(
             $"{settings.Group} was recovered from a lost quorum, and has no leader before a snapshot of its state "
-            + "is written. "
-            + $"That failed, and is tried again every {RetryPause.TotalSeconds:0} s. {failure.Message}");
+                + "is written. "
+                + $"That failed, and is tried again every {RetryPause.TotalSeconds:0} s. {failure.Message}"
+        );
     }
 
     internal void ContinueWithout(string why, Instant now)
     {
         core.GoOnWithoutGap(now);
-        ReportNotice($"{settings.Group} was recovered from a lost quorum, and its log goes on without a gap: "
-            + $"indexes of lost entries, and sessions that are named by them, are given out again. {why}");
+        ReportNotice(
+            $"{settings.Group} was recovered from a lost quorum, and its log goes on without a gap: "
+                + $"indexes of lost entries, and sessions that are named by them, are given out again. {why}"
+        );
     }
 
     private void ReportNotice(string text) => services.Failure.ReportNotice(settings.Group, text);

@@ -39,11 +39,28 @@ internal sealed class Snapshotter
     private Instant _retakeAt;
 
     internal Snapshotter(
-        GroupServices services, GroupSettings settings, RaftCore core, ApplyPipeline apply, Applier applier,
-        LocalLog log, GroupMeters meters, GroupInbox inbox, IGroupControl group)
+        GroupServices services,
+        GroupSettings settings,
+        RaftCore core,
+        ApplyPipeline apply,
+        Applier applier,
+        LocalLog log,
+        GroupMeters meters,
+        GroupInbox inbox,
+        IGroupControl group
+    )
     {
         (_services, _settings, _core, _apply, _applier, _log, _meters, _inbox, _group) = (
-            services, settings, core, apply, applier, log, meters, inbox, group);
+            services,
+            settings,
+            core,
+            apply,
+            applier,
+            log,
+            meters,
+            inbox,
+            group
+        );
         _gap = new RecoveryGap(services, settings, core, apply);
         (NewestBytes, Newest) = (core.NewestSnapshot?.Bytes ?? 0, core.NewestSnapshot?.Last ?? EntryId.Zero);
     }
@@ -64,25 +81,32 @@ internal sealed class Snapshotter
         _core.AwaitsGap && !IsInProgress && now < _gap.RetryAt ? _gap.RetryAt : Instant.Never;
 
     /// <summary>Takes a snapshot of the currently applied state.</summary>
-    internal Task<EntryId> TakeAsync() => _inbox.InvokeAsync<EntryId>((done, _) =>
-    {
-        if (_apply.Halted is { } halted && !_apply.IsHolding)
-        {
-            done.SetException(halted);
-        }
-        else if (_log.Failure is { } failure)
-        {
-            done.SetException(new RejectedException(
-                RejectReason.Stopping, $"The log of this node has failed. {failure.Message}"));
-        }
-        else
-        {
-            // If the snapshot can't start yet (the state is being opened or restored, or the commit index isn't known
-            // again), it starts afterwards.
-            _waiters.Add((_apply.Applied, done));
-            Begin();
-        }
-    });
+    internal Task<EntryId> TakeAsync() =>
+        _inbox.InvokeAsync<EntryId>(
+            (done, _) =>
+            {
+                if (_apply.Halted is { } halted && !_apply.IsHolding)
+                {
+                    done.SetException(halted);
+                }
+                else if (_log.Failure is { } failure)
+                {
+                    done.SetException(
+                        new RejectedException(
+                            RejectReason.Stopping,
+                            $"The log of this node has failed. {failure.Message}"
+                        )
+                    );
+                }
+                else
+                {
+                    // If the snapshot can't start yet (the state is being opened or restored, or the commit index isn't known
+                    // again), it starts afterwards.
+                    _waiters.Add((_apply.Applied, done));
+                    Begin();
+                }
+            }
+        );
 
     /// <summary>Takes a snapshot if enough has been applied since the last one to make compaction worthwhile.</summary>
     internal void Consider()
@@ -92,8 +116,10 @@ internal sealed class Snapshotter
         // writes would have no space to reference the next one.
         long bytes = _apply.BytesSinceSnapshot;
         long crowded = Math.Min(_services.Log.SegmentBytes, Math.Max(CrowdedLogBytes, NewestBytes / CrowdedRatio));
-        if (bytes >= Math.Max(_settings.SnapshotLogBytes, NewestBytes * _settings.SnapshotRatio)
-            || (bytes >= crowded && _services.Log.IsTooLong(_settings.Group)))
+        if (
+            bytes >= Math.Max(_settings.SnapshotLogBytes, NewestBytes * _settings.SnapshotRatio)
+            || (bytes >= crowded && _services.Log.IsTooLong(_settings.Group))
+        )
         {
             Begin();
         }
@@ -123,8 +149,13 @@ internal sealed class Snapshotter
     {
         // A snapshot must end at a committed entry, but an on-disk state may be ahead of a log that was lost or
         // restored from a copy. Wait for the missing entries to arrive from the other nodes.
-        if (!IsInProgress && (_apply.Halted is null || _apply.IsHolding) && !_apply.IsRestoring && _log.Failure is null
-            && _apply.IsOpenedInLog)
+        if (
+            !IsInProgress
+            && (_apply.Halted is null || _apply.IsHolding)
+            && !_apply.IsRestoring
+            && _log.Failure is null
+            && _apply.IsOpenedInLog
+        )
         {
             IsInProgress = true;
             _applier.Capture(_core.LogKind == LogKind.HeadersOnly);
@@ -201,7 +232,11 @@ internal sealed class Snapshotter
     }
 
     private async Task WriteAsync(
-        Snapshot snapshot, CapturedState captured, CancellationTokenSource writing, TaskCompletionSource ended)
+        Snapshot snapshot,
+        CapturedState captured,
+        CancellationTokenSource writing,
+        TaskCompletionSource ended
+    )
     {
         try
         {
@@ -259,7 +294,8 @@ internal sealed class Snapshotter
             // first.
             ReportNotice(
                 $"The snapshot that is being written hasn't come to an end in {StopLimit.TotalSeconds:0} s, and is "
-                + "left behind.");
+                    + "left behind."
+            );
         }
     }
 

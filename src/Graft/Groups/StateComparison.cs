@@ -4,8 +4,16 @@ namespace Graft;
 
 /// <summary>Periodically compares the states of a group's nodes by digest, if the state has changed.</summary>
 internal sealed class StateComparison(
-    GroupServices services, GroupSettings settings, RaftCore core, ApplyPipeline apply, Applier applier,
-    StateRepair repair, WriteIntake writes, PublishedView view, GroupInbox inbox)
+    GroupServices services,
+    GroupSettings settings,
+    RaftCore core,
+    ApplyPipeline apply,
+    Applier applier,
+    StateRepair repair,
+    WriteIntake writes,
+    PublishedView view,
+    GroupInbox inbox
+)
 {
     private readonly DigestTally _digests = new();
     private CancellationTokenSource? _computing;
@@ -17,8 +25,11 @@ internal sealed class StateComparison(
     internal Instant NextDeadline => IsWanted ? _compareAt : Instant.Never;
 
     private bool IsWanted =>
-        _hasChanges && applier.HasDigest && settings.CompareInterval > TimeSpan.Zero && core.Role == Role.Leader
-            && apply.Halted is null;
+        _hasChanges
+        && applier.HasDigest
+        && settings.CompareInterval > TimeSpan.Zero
+        && core.Role == Role.Leader
+        && apply.Halted is null;
 
     /// <summary>Called when this node becomes leader.</summary>
     internal void BeginLeading(Instant now) => _compareAt = now + settings.CompareInterval;
@@ -72,7 +83,9 @@ internal sealed class StateComparison(
         catch (Exception failure) when (failure is not InvariantViolationException)
         {
             services.Failure.ReportNotice(
-                settings.Group, $"The digest of the state after entry {entry} couldn't be computed. {failure.Message}");
+                settings.Group,
+                $"The digest of the state after entry {entry} couldn't be computed. {failure.Message}"
+            );
         }
 
         inbox.Post(_ =>
@@ -98,7 +111,8 @@ internal sealed class StateComparison(
             case DigestVerdict.Agree:
                 break;
             default:
-                divergence = $"The states of {settings.Group} differ after entry {report.Entry}: "
+                divergence =
+                    $"The states of {settings.Group} differ after entry {report.Entry}: "
                     + $"{_digests.Describe(report.Entry)}. {Advice(verdict)}";
 
                 // Keep comparing until all nodes agree again, even if there are no writes.
@@ -120,18 +134,18 @@ internal sealed class StateComparison(
         view.SetDivergence(divergence);
     }
 
-    private string Advice(DigestVerdict verdict) => verdict switch
-    {
-        DigestVerdict.OursIsWrong =>
-            $"{core.Id} is in the minority. It applies and answers nothing until it has a snapshot of one of the "
-                + "others. "
-            + "Don't rely on what it answered since the last comparison that agreed.",
-        DigestVerdict.AnothersIsWrong =>
-            "Whoever differs from the majority stops, and takes the state of one of the others.",
-        _ =>
-            "No majority of voters has the same, so nobody can tell which is right, and all go on. Stop writing, "
+    private string Advice(DigestVerdict verdict) =>
+        verdict switch
+        {
+            DigestVerdict.OursIsWrong =>
+                $"{core.Id} is in the minority. It applies and answers nothing until it has a snapshot of one of the "
+                    + "others. "
+                    + "Don't rely on what it answered since the last comparison that agreed.",
+            DigestVerdict.AnothersIsWrong =>
+                "Whoever differs from the majority stops, and takes the state of one of the others.",
+            _ => "No majority of voters has the same, so nobody can tell which is right, and all go on. Stop writing, "
                 + "and find out from the data.",
-    };
+        };
 
     /// <summary>Discards the reports after the state has been replaced, because they no longer apply.</summary>
     internal void Forget() => _digests.Clear();

@@ -37,9 +37,19 @@ internal sealed class StateRepair
     private string? _whyWrong;
 
     internal StateRepair(
-        GroupServices services, GroupId id, RaftCore core, ApplyPipeline apply, Applier applier, Snapshotter snapshots,
-        PoisonEntry poison, WriteIntake writes,
-        PublishedView view, GroupInbox inbox, IGroupControl group, DivergenceMarker note)
+        GroupServices services,
+        GroupId id,
+        RaftCore core,
+        ApplyPipeline apply,
+        Applier applier,
+        Snapshotter snapshots,
+        PoisonEntry poison,
+        WriteIntake writes,
+        PublishedView view,
+        GroupInbox inbox,
+        IGroupControl group,
+        DivergenceMarker note
+    )
     {
         (_services, _id, _core, _apply, _applier, _snapshots) = (services, id, core, apply, applier, snapshots);
         (_poison, _writes, _view, _inbox, _group, _marker) = (poison, writes, view, inbox, group, note);
@@ -60,71 +70,90 @@ internal sealed class StateRepair
     /// The snapshot, with its configuration taken from the local log. Null if the log hasn't reached the snapshot, or
     /// if the state no longer needs replacing.
     /// </returns>
-    internal Task<Snapshot?> ExpectStateAsync(SnapshotPlace place) => _inbox.InvokeAsync<Snapshot?>((done, _) =>
-    {
-        if (LacksState && !_poison.IsBeforeDecision(place.Last.Index) && place.Last.Index <= _core.CommitIndex
-            && _core.Log.Contains(place.Last))
-        {
-            Membership membership = _core.MembershipAt(place.Last.Index, out LogIndex appendedAt);
-            _snapshots.Expect(new Snapshot(place.Last, membership, appendedAt, place.Bytes));
-        }
+    internal Task<Snapshot?> ExpectStateAsync(SnapshotPlace place) =>
+        _inbox.InvokeAsync<Snapshot?>(
+            (done, _) =>
+            {
+                if (
+                    LacksState
+                    && !_poison.IsBeforeDecision(place.Last.Index)
+                    && place.Last.Index <= _core.CommitIndex
+                    && _core.Log.Contains(place.Last)
+                )
+                {
+                    Membership membership = _core.MembershipAt(place.Last.Index, out LogIndex appendedAt);
+                    _snapshots.Expect(new Snapshot(place.Last, membership, appendedAt, place.Bytes));
+                }
 
-        done.SetResult(_snapshots.Expected);
-    });
+                done.SetResult(_snapshots.Expected);
+            }
+        );
 
     /// <summary>
     /// Returns the newest snapshot if it ends after the given entry. Otherwise starts a new one, and the caller must
     /// retry.
     /// </summary>
     /// <exception cref="RejectedException">This node has no such snapshot and cannot take one.</exception>
-    internal Task<SnapshotPlace> RenewSnapshotAsync(LogIndex beyond) => _inbox.InvokeAsync<SnapshotPlace>((done, _) =>
-    {
-        bool isUseless = _view.Now.IsWitness || _isDiverged
-            || (_apply.Halted is not null && !(_apply.IsHolding && _apply.Applied > beyond));
-        if (!isUseless && _core.NewestSnapshot is { } newest && newest.Last.Index > beyond)
-        {
-            done.SetResult(new SnapshotPlace(newest.Last, newest.Bytes));
-            return;
-        }
+    internal Task<SnapshotPlace> RenewSnapshotAsync(LogIndex beyond) =>
+        _inbox.InvokeAsync<SnapshotPlace>(
+            (done, _) =>
+            {
+                bool isUseless =
+                    _view.Now.IsWitness
+                    || _isDiverged
+                    || (_apply.Halted is not null && !(_apply.IsHolding && _apply.Applied > beyond));
+                if (!isUseless && _core.NewestSnapshot is { } newest && newest.Last.Index > beyond)
+                {
+                    done.SetResult(new SnapshotPlace(newest.Last, newest.Bytes));
+                    return;
+                }
 
-        if (isUseless)
-        {
-            done.SetException(new RejectedException(
-                RejectReason.ApplyHalted, $"{_core.Id} has no state of {_id} to give. Ask another."));
-            return;
-        }
+                if (isUseless)
+                {
+                    done.SetException(
+                        new RejectedException(
+                            RejectReason.ApplyHalted,
+                            $"{_core.Id} has no state of {_id} to give. Ask another."
+                        )
+                    );
+                    return;
+                }
 
-        done.SetResult(default);
-        if (_apply.Applied > beyond)
-        {
-            _snapshots.Begin();
-        }
-        else if (_apply.Applied == _apply.Committed)
-        {
-            // The group is idle, but the snapshot needs a later entry. Append a keep-alive for a nonexistent session as
-            // a no-op.
-            _writes.Submit(WriteForm.KeepAlive, [], default);
-        }
-    });
+                done.SetResult(default);
+                if (_apply.Applied > beyond)
+                {
+                    _snapshots.Begin();
+                }
+                else if (_apply.Applied == _apply.Committed)
+                {
+                    // The group is idle, but the snapshot needs a later entry. Append a keep-alive for a nonexistent session as
+                    // a no-op.
+                    _writes.Submit(WriteForm.KeepAlive, [], default);
+                }
+            }
+        );
 
     /// <summary>
     /// Returns the requested snapshot if it can be served, otherwise the newest one, or zeros if there is none.
     /// </summary>
     internal Task<SnapshotPlace> FindSnapshotAsync(SnapshotPlace wanted) =>
-        _inbox.InvokeAsync<SnapshotPlace>((done, _) =>
-    {
-        // A witness's snapshots contain no state, and snapshots of a diverged state must not be served.
-        Snapshot? newest = _view.Now.IsWitness || _isDiverged ? null : _core.NewestSnapshot;
-        if (newest is null || newest.Last.Index <= wanted.Last.Index)
-        {
-            done.SetResult(newest is null ? default : new SnapshotPlace(newest.Last, newest.Bytes));
-            return;
-        }
+        _inbox.InvokeAsync<SnapshotPlace>(
+            (done, _) =>
+            {
+                // A witness's snapshots contain no state, and snapshots of a diverged state must not be served.
+                Snapshot? newest = _view.Now.IsWitness || _isDiverged ? null : _core.NewestSnapshot;
+                if (newest is null || newest.Last.Index <= wanted.Last.Index)
+                {
+                    done.SetResult(newest is null ? default : new SnapshotPlace(newest.Last, newest.Bytes));
+                    return;
+                }
 
-        // The older snapshot may still exist, so check the disk.
-        _services.Lane.Post(
-            () => done.SetResult(Holds(wanted.Last) ? wanted : new SnapshotPlace(newest.Last, newest.Bytes)));
-    });
+                // The older snapshot may still exist, so check the disk.
+                _services.Lane.Post(() =>
+                    done.SetResult(Holds(wanted.Last) ? wanted : new SnapshotPlace(newest.Last, newest.Bytes))
+                );
+            }
+        );
 
     private bool Holds(EntryId last)
     {
@@ -144,8 +173,13 @@ internal sealed class StateRepair
     /// </summary>
     internal void Consider()
     {
-        if (_wrongUpTo is not { } wrongUpTo || _isDiverged || _apply.IsRestoring || _apply.Halted is not null
-            || _core.Membership.Members.IsEmpty)
+        if (
+            _wrongUpTo is not { } wrongUpTo
+            || _isDiverged
+            || _apply.IsRestoring
+            || _apply.Halted is not null
+            || _core.Membership.Members.IsEmpty
+        )
         {
             return;
         }
@@ -206,7 +240,9 @@ internal sealed class StateRepair
         _apply.Resume();
         _view.SetHalted(null);
         _services.Failure.ReportNotice(
-            _id, $"The state of {_id} was wrong, and is that of another node now, as of entry {snapshot}.");
+            _id,
+            $"The state of {_id} was wrong, and is that of another node now, as of entry {snapshot}."
+        );
         return true;
     }
 
@@ -223,14 +259,16 @@ internal sealed class StateRepair
         }
         else if (_apply.Halted is null && !_apply.IsRestoring && _poison.CanBeginBefore(entry))
         {
-            string why = $"The log says to pass it over, and {_core.Id} had applied it by then: "
+            string why =
+                $"The log says to pass it over, and {_core.Id} had applied it by then: "
                 + "its state is made anew, without it.";
             _applier.Halt(new ApplyHaltedException(_id, entry, why) { FirstSuspect = entry, LastSuspect = entry });
         }
         else if (!_isDiverged && (_applier.IsOnDisk || (_apply.Halted is null && !_apply.IsRestoring)))
         {
             _wrongUpTo = LogIndex.Max(_wrongUpTo ?? LogIndex.Zero, _apply.Applied);
-            _whyWrong = $"The log says to pass over entry {entry}, and {_core.Id} had applied it by then. It takes "
+            _whyWrong =
+                $"The log says to pass over entry {entry}, and {_core.Id} had applied it by then. It takes "
                 + "the state of a node that hasn't.";
         }
     }

@@ -25,10 +25,23 @@ internal sealed class WriteIntake
     private bool _isDraining;
 
     internal WriteIntake(
-        GroupServices services, GroupSettings settings, PublishedView view, BatchWindow window, GroupMeters meters,
-        GroupInbox inbox, ICommandGate? commands) =>
+        GroupServices services,
+        GroupSettings settings,
+        PublishedView view,
+        BatchWindow window,
+        GroupMeters meters,
+        GroupInbox inbox,
+        ICommandGate? commands
+    ) =>
         (_services, _settings, _view, _window, _meters, _inbox, _commands) = (
-            services, settings, view, window, meters, inbox, commands);
+            services,
+            settings,
+            view,
+            window,
+            meters,
+            inbox,
+            commands
+        );
 
     /// <summary>The total size of the commands that have not been appended to a log yet.</summary>
     internal long QueuedBytes => Interlocked.Read(ref _queuedBytes);
@@ -45,15 +58,20 @@ internal sealed class WriteIntake
     /// </remarks>
     /// <exception cref="RejectedException">The command could not be queued, and had no effect.</exception>
     internal ValueTask<WriteResult> WriteAsync(
-        WriteForm form, ReadOnlyMemory<byte> command, in WriteOptions options, CancellationToken cancellation,
-        byte hops = 0)
+        WriteForm form,
+        ReadOnlyMemory<byte> command,
+        in WriteOptions options,
+        CancellationToken cancellation,
+        byte hops = 0
+    )
     {
         if (command.Length > _settings.CommandBytesMax)
         {
             throw new RejectedException(
                 RejectReason.TooLarge,
                 $"The command has {command.Length} bytes; {_settings.Group} takes up to "
-                + $"{_settings.CommandBytesMax}. Split it.");
+                    + $"{_settings.CommandBytesMax}. Split it."
+            );
         }
 
         // Check before counting the bytes, because nothing would subtract them again.
@@ -69,14 +87,16 @@ internal sealed class WriteIntake
             Interlocked.Add(ref _queuedBytes, -(command.Length + 1));
             ReportOverload();
             throw new OverloadedException(
-                $"{_settings.QueuedBytesMax} bytes of commands wait in {_settings.Group} already.", RetryAfter);
+                $"{_settings.QueuedBytesMax} bytes of commands wait in {_settings.Group} already.",
+                RetryAfter
+            );
         }
 
         TimeSpan timeout = options.Timeout > TimeSpan.Zero ? options.Timeout : _settings.DefaultTimeout;
         PendingWrite write = _pool.Rent();
         write.Begin(form, command, options, _services.Clock.Now + timeout, hops);
-        write.NeedsValidation = form == WriteForm.Command && _commands is not (null or IMarkingGate)
-            && _view.Now.Role != Role.Leader;
+        write.NeedsValidation =
+            form == WriteForm.Command && _commands is not (null or IMarkingGate) && _view.Now.Role != Role.Leader;
         _meters.Begin(write);
         ValueTask<WriteResult> task = write.Task;
         write.ListenTo(cancellation);
@@ -145,7 +165,9 @@ internal sealed class WriteIntake
 #pragma warning restore CA1031
         {
             return new RejectedException(
-                RejectReason.Malformed, $"The state machine couldn't look at the command. {failure.Message}");
+                RejectReason.Malformed,
+                $"The state machine couldn't look at the command. {failure.Message}"
+            );
         }
     }
 
@@ -194,10 +216,14 @@ internal sealed class WriteIntake
         // This attempt's result is not conclusive if another node may have received an earlier attempt. A fence is
         // conclusive, because it applies to the sequence number and so to all attempts.
         bool isOfAttempt = why is SessionExpiredException or RejectedException { Reason: not RejectReason.Fenced };
-        write.TryFail(write.IsInDoubt && isOfAttempt && !Planted.DoubtForgotten
-            ? new UnknownOutcomeException(
-                $"{why.Message} Whether an earlier attempt was committed, nobody said.", write.Id)
-            : why);
+        write.TryFail(
+            write.IsInDoubt && isOfAttempt && !Planted.DoubtForgotten
+                ? new UnknownOutcomeException(
+                    $"{why.Message} Whether an earlier attempt was committed, nobody said.",
+                    write.Id
+                )
+                : why
+        );
     }
 
     /// <summary>Releases a command that never reached this group's log.</summary>

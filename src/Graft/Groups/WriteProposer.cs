@@ -42,16 +42,41 @@ internal sealed class WriteProposer
     private Instant _expiresAt = Instant.Never;
 
     internal WriteProposer(
-        GroupServices services, GroupSettings settings, RaftCore core, SeededRandom random, LocalLog log,
-        ApplyPipeline apply, Applier applier, PoisonEntry poison,
-        GroupMembers members, LeadershipDeferral deferral, OutageWatch outage, WriteIntake intake,
-        BatchWindow window, GroupMeters meters,
-        Action<PendingWrite>? forward)
+        GroupServices services,
+        GroupSettings settings,
+        RaftCore core,
+        SeededRandom random,
+        LocalLog log,
+        ApplyPipeline apply,
+        Applier applier,
+        PoisonEntry poison,
+        GroupMembers members,
+        LeadershipDeferral deferral,
+        OutageWatch outage,
+        WriteIntake intake,
+        BatchWindow window,
+        GroupMeters meters,
+        Action<PendingWrite>? forward
+    )
     {
         (_services, _settings, _core, _random, _log, _apply, _applier) = (
-            services, settings, core, random, log, apply, applier);
+            services,
+            settings,
+            core,
+            random,
+            log,
+            apply,
+            applier
+        );
         (_poison, _members, _deferral, _outage, _intake, _window, _forward) = (
-            poison, members, deferral, outage, intake, window, forward);
+            poison,
+            members,
+            deferral,
+            outage,
+            intake,
+            window,
+            forward
+        );
         Appended = new AppendedWrites(core, apply, meters);
     }
 
@@ -155,7 +180,8 @@ internal sealed class WriteProposer
         {
             RefuseProposed(
                 $"{Appended.Bytes} bytes of commands to {Group} are in the log and not applied yet: the state "
-                    + "machine or the other nodes are slower than the writes.");
+                    + "machine or the other nodes are slower than the writes."
+            );
             _intake.ReportOverload();
             return;
         }
@@ -178,22 +204,27 @@ internal sealed class WriteProposer
         : write.Form == WriteForm.CreateGroup && !_members.ArePresent(write.Command)
             ? new RejectedException(
                 RejectReason.MembersRefused,
-                $"The members of {Group} have changed since they were listed for the new group. Ask again.")
-        : !HasRoomFor(write) ? new RejectedException(
-            RejectReason.DiskFull,
-            $"The disk of {_core.Id}, which leads {Group}, is full. Reads go on, and so does what makes room, such "
-                + "as a deletion; free space, and all writes do.")
+                $"The members of {Group} have changed since they were listed for the new group. Ask again."
+            )
+        : !HasRoomFor(write)
+            ? new RejectedException(
+                RejectReason.DiskFull,
+                $"The disk of {_core.Id}, which leads {Group}, is full. Reads go on, and so does what makes room, such "
+                    + "as a deletion; free space, and all writes do."
+            )
         : null;
 
     // On a full disk, still allow commands that free space, and the session entries that they need. The log reserves
     // space for them as long as it hasn't refused a write.
-    private bool HasRoomFor(PendingWrite write) => !_log.LacksSpace && write.Form switch
-    {
-        WriteForm.Command => _applier.HasRoomFor(write.Command, _log.IsDiskFull),
-        WriteForm.OpenSession or WriteForm.CloseSession or WriteForm.KeepAlive => true,
-        WriteForm.Fence or WriteForm.SkipEntry => true,
-        _ => !_log.IsDiskFull,
-    };
+    private bool HasRoomFor(PendingWrite write) =>
+        !_log.LacksSpace
+        && write.Form switch
+        {
+            WriteForm.Command => _applier.HasRoomFor(write.Command, _log.IsDiskFull),
+            WriteForm.OpenSession or WriteForm.CloseSession or WriteForm.KeepAlive => true,
+            WriteForm.Fence or WriteForm.SkipEntry => true,
+            _ => !_log.IsDiskFull,
+        };
 
     private void Append(EntryId first, int bytes, Instant now)
     {
@@ -231,7 +262,14 @@ internal sealed class WriteProposer
     {
         WriteOptions options = write.Options;
         var envelope = new EntryEnvelope(
-            write.Form, wall, _random.NextUInt64(), options.Session, options.Sequence, options.AnsweredBelow, session);
+            write.Form,
+            wall,
+            _random.NextUInt64(),
+            options.Session,
+            options.Sequence,
+            options.AnsweredBelow,
+            session
+        );
         Memory<byte> payload = block.Take(write.Size);
         envelope.Write(write.Command.Span, payload.Span);
         return payload;
@@ -304,24 +342,41 @@ internal sealed class WriteProposer
         }
         else if (_log.Failure is { } failure)
         {
-            _intake.Refuse(write, new RejectedException(
-                RejectReason.Stopping, $"The log of this node has failed. {failure.Message}"));
+            _intake.Refuse(
+                write,
+                new RejectedException(RejectReason.Stopping, $"The log of this node has failed. {failure.Message}")
+            );
         }
-        else if (_apply.Halted is { } halted && _core.Role == Role.Leader
+        else if (
+            _apply.Halted is { } halted
+            && _core.Role == Role.Leader
             && !(_poison.StoppedAt != LogIndex.Zero && IsSkip(write))
-            && !_deferral.ExpectsSuccessor(_services.Clock.Now))
+            && !_deferral.ExpectsSuccessor(_services.Clock.Now)
+        )
         {
             _intake.Refuse(write, new RejectedException(RejectReason.ApplyHalted, halted.Message));
         }
         else if (write.Options.IsNeverHeld)
         {
-            _intake.Refuse(write, new RejectedException(
-                RejectReason.NotLeader, $"{_core.Id} takes no commands to {Group} as its leader now.", _core.Leader));
+            _intake.Refuse(
+                write,
+                new RejectedException(
+                    RejectReason.NotLeader,
+                    $"{_core.Id} takes no commands to {Group} as its leader now.",
+                    _core.Leader
+                )
+            );
         }
         else if (write.Options.IsLocalOnly && _core.Leader is { } leader)
         {
-            _intake.Refuse(write, new RejectedException(
-                RejectReason.NotLeader, $"{leader} leads {Group}; the command was to go nowhere else.", leader));
+            _intake.Refuse(
+                write,
+                new RejectedException(
+                    RejectReason.NotLeader,
+                    $"{leader} leads {Group}; the command was to go nowhere else.",
+                    leader
+                )
+            );
         }
         else if (_core.Leader is { } other && other != _core.Id && _forward is not null)
         {
@@ -335,7 +390,9 @@ internal sealed class WriteProposer
         {
             _held.Add(write);
             _expiresAt = Instant.Earlier(
-                _expiresAt, Instant.Earlier(write.Deadline, _services.Clock.Now + PendingRead.SweepInterval));
+                _expiresAt,
+                Instant.Earlier(write.Deadline, _services.Clock.Now + PendingRead.SweepInterval)
+            );
         }
     }
 
@@ -379,15 +436,25 @@ internal sealed class WriteProposer
             if (!write.IsEnded && now < write.Deadline)
             {
                 _expiresAt = Instant.Earlier(
-                    _expiresAt, Instant.Earlier(write.Deadline, now + PendingRead.SweepInterval));
+                    _expiresAt,
+                    Instant.Earlier(write.Deadline, now + PendingRead.SweepInterval)
+                );
                 return false;
             }
 
-            _intake.Refuse(write, _core.Leader is null
-                ? new RejectedException(
-                    RejectReason.NoLeader, $"Nobody was known to lead {Group} in time. {_outage.Explain(now)}")
-                : new RejectedException(
-                    RejectReason.TimedOut, $"The leader of {Group} took no commands in time.", _core.Leader));
+            _intake.Refuse(
+                write,
+                _core.Leader is null
+                    ? new RejectedException(
+                        RejectReason.NoLeader,
+                        $"Nobody was known to lead {Group} in time. {_outage.Explain(now)}"
+                    )
+                    : new RejectedException(
+                        RejectReason.TimedOut,
+                        $"The leader of {Group} took no commands in time.",
+                        _core.Leader
+                    )
+            );
             return true;
         });
 

@@ -4,8 +4,15 @@ namespace Graft;
 
 /// <summary>Resolves the outcome of a write that received no response.</summary>
 internal sealed class WriteResolver(
-    GroupServices services, GroupSettings settings, RaftCore core, WriteIntake writes, GroupReads reads,
-    SkippedEntrySet skipped, PublishedView view, GroupInbox inbox)
+    GroupServices services,
+    GroupSettings settings,
+    RaftCore core,
+    WriteIntake writes,
+    GroupReads reads,
+    SkippedEntrySet skipped,
+    PublishedView view,
+    GroupInbox inbox
+)
 {
     /// <summary>Determines the outcome of a write by its sequence number or by its log position.</summary>
     /// <remarks>
@@ -26,18 +33,21 @@ internal sealed class WriteResolver(
             // Replace the message, which describes the failed lookup. A reader who saw "never carried out" in it would
             // apply that to the write.
             throw new UnknownOutcomeException(
-                $"The write may have taken effect, or not: {WhyUnanswered(other)}. Ask again.", write);
+                $"The write may have taken effect, or not: {WhyUnanswered(other)}. Ask again.",
+                write
+            );
         }
     }
 
     // Whether the exception states the outcome of the write itself, rather than a failure of the lookup.
-    private static bool IsVerdict(GraftException end, in WriteId write) => end switch
-    {
-        RejectedException rejected =>
-            rejected.Reason == (write.Session != 0 ? RejectReason.Fenced : RejectReason.Superseded),
-        UnknownOutcomeException unknown => write.Session == 0 || unknown.IsAnswerLost || unknown.IsForgotten,
-        _ => end is SessionExpiredException,
-    };
+    private static bool IsVerdict(GraftException end, in WriteId write) =>
+        end switch
+        {
+            RejectedException rejected => rejected.Reason
+                == (write.Session != 0 ? RejectReason.Fenced : RejectReason.Superseded),
+            UnknownOutcomeException unknown => write.Session == 0 || unknown.IsAnswerLost || unknown.IsForgotten,
+            _ => end is SessionExpiredException,
+        };
 
     private static string WhyUnanswered(GraftException end)
     {
@@ -60,7 +70,12 @@ internal sealed class WriteResolver(
 
     private ValueTask<WriteResult> FenceAsync(WriteId write, TimeSpan allowed)
     {
-        var fence = new WriteOptions { Session = write.Session, Sequence = write.Sequence, Timeout = allowed };
+        var fence = new WriteOptions
+        {
+            Session = write.Session,
+            Sequence = write.Sequence,
+            Timeout = allowed,
+        };
         return writes.WriteAsync(WriteForm.Fence, default, fence, CancellationToken.None);
     }
 
@@ -69,7 +84,9 @@ internal sealed class WriteResolver(
         if (write.Entry == EntryId.Zero)
         {
             throw new UnknownOutcomeException(
-                "The write has neither a number nor a place in the log, so nothing can be found out of it.", write);
+                "The write has neither a number nor a place in the log, so nothing can be found out of it.",
+                write
+            );
         }
 
         Instant deadline = services.Clock.Now + allowed;
@@ -87,7 +104,9 @@ internal sealed class WriteResolver(
             if (isCommitted == false)
             {
                 throw new RejectedException(
-                    RejectReason.Superseded, $"{write.Entry} was never committed, and can't be any more.");
+                    RejectReason.Superseded,
+                    $"{write.Entry} was never committed, and can't be any more."
+                );
             }
 
             TimeSpan left = deadline - services.Clock.Now;
@@ -100,39 +119,56 @@ internal sealed class WriteResolver(
             // Wait until the entry is applied, as for any other write result, so that the next read on this node sees
             // it.
             await reads.ReadAsync(
-                ReadConsistency.AtLeast(write.Entry.Index), query: null, left, CancellationToken.None);
+                ReadConsistency.AtLeast(write.Entry.Index),
+                query: null,
+                left,
+                CancellationToken.None
+            );
         }
     }
 
-    private Task<bool?> FindAsync(EntryId entry) => inbox.InvokeAsync<bool?>((done, _) =>
-    {
-        if (IndexGap.Holds(skipped, entry.Index))
-        {
-            done.SetException(new RejectedException(
-                RejectReason.Superseded,
-                $"{entry} was lost: the cluster has been recovered from a lost quorum since, and its state is "
-                + "without the entry."));
-        }
-        else if (skipped.Contains(entry.Index))
-        {
-            done.SetException(new RejectedException(
-                RejectReason.Superseded,
-                $"The log says to pass over entry {entry.Index}: {entry} was never carried out."));
-        }
-        else if (entry.Index > core.CommitIndex)
-        {
-            bool isReplaced = core.Term > entry.Term && core.Log.TermAt(core.CommitIndex) > entry.Term;
-            done.SetResult(isReplaced || Planted.NotYetMeansNever ? false : null);
-        }
-        else if (entry.Index >= core.Log.Base.Index)
-        {
-            done.SetResult(core.Log.Contains(entry));
-        }
-        else
-        {
-            done.SetException(new UnknownOutcomeException(
-                $"The log of this node begins behind {core.Log.Base}: it can't tell any more what stood at "
-                    + $"{entry.Index}.", new WriteId(entry, 0, 0)));
-        }
-    });
+    private Task<bool?> FindAsync(EntryId entry) =>
+        inbox.InvokeAsync<bool?>(
+            (done, _) =>
+            {
+                if (IndexGap.Holds(skipped, entry.Index))
+                {
+                    done.SetException(
+                        new RejectedException(
+                            RejectReason.Superseded,
+                            $"{entry} was lost: the cluster has been recovered from a lost quorum since, and its state is "
+                                + "without the entry."
+                        )
+                    );
+                }
+                else if (skipped.Contains(entry.Index))
+                {
+                    done.SetException(
+                        new RejectedException(
+                            RejectReason.Superseded,
+                            $"The log says to pass over entry {entry.Index}: {entry} was never carried out."
+                        )
+                    );
+                }
+                else if (entry.Index > core.CommitIndex)
+                {
+                    bool isReplaced = core.Term > entry.Term && core.Log.TermAt(core.CommitIndex) > entry.Term;
+                    done.SetResult(isReplaced || Planted.NotYetMeansNever ? false : null);
+                }
+                else if (entry.Index >= core.Log.Base.Index)
+                {
+                    done.SetResult(core.Log.Contains(entry));
+                }
+                else
+                {
+                    done.SetException(
+                        new UnknownOutcomeException(
+                            $"The log of this node begins behind {core.Log.Base}: it can't tell any more what stood at "
+                                + $"{entry.Index}.",
+                            new WriteId(entry, 0, 0)
+                        )
+                    );
+                }
+            }
+        );
 }

@@ -20,19 +20,34 @@ internal sealed class SecretGuard : INodeGuard
     {
         try
         {
-            string[] secrets = [.. SecretBytes.Read(File.ReadAllBytes(path)).Split('\n', '\r')
-                .Select(static line => line.Trim())
-                .Where(static line => line.Length > 0 && !line.StartsWith('#'))];
-            Credential = secrets.Length > 0 ? Credential.OfSecret(secrets[0])
-                : throw new ArgumentException("it's empty.", nameof(path));
-            _accepted = secrets.Distinct(StringComparer.Ordinal).ToDictionary(
-                static secret => Credential.OfSecret(secret).Name, Verifier.OfSecret, StringComparer.Ordinal);
+            string[] secrets =
+            [
+                .. SecretBytes
+                    .Read(File.ReadAllBytes(path))
+                    .Split('\n', '\r')
+                    .Select(static line => line.Trim())
+                    .Where(static line => line.Length > 0 && !line.StartsWith('#')),
+            ];
+            Credential =
+                secrets.Length > 0
+                    ? Credential.OfSecret(secrets[0])
+                    : throw new ArgumentException("it's empty.", nameof(path));
+            _accepted = secrets
+                .Distinct(StringComparer.Ordinal)
+                .ToDictionary(
+                    static secret => Credential.OfSecret(secret).Name,
+                    Verifier.OfSecret,
+                    StringComparer.Ordinal
+                );
         }
-        catch (Exception wrong) when (
-            wrong is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
+        catch (Exception wrong)
+            when (wrong is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
         {
             throw new ArgumentException(
-                $"SecretFile: the secret in {path} can't be used. {wrong.Message}", paramName: null, wrong);
+                $"SecretFile: the secret in {path} can't be used. {wrong.Message}",
+                paramName: null,
+                wrong
+            );
         }
     }
 
@@ -43,18 +58,14 @@ internal sealed class SecretGuard : INodeGuard
     // Use a dummy verifier for an unknown login, so that it fails exactly like a wrong secret.
     public Verifier Find(Login login, string remote) => FindSecret(login) ?? _nobody;
 
-    public void Tell(Login login, string remote, bool isProved)
-    {
-    }
+    public void Tell(Login login, string remote, bool isProved) { }
 
     public HelloRefusal? Judge(Hello hello) =>
         hello is { Login: { } login, ProvedBy: { } proved } && proved.IsSameAs(FindSecret(login))
             ? null
             : new HelloRefusal(RefusalCode.Unauthorized, 0, 0, "This cluster asks for its secret.");
 
-    public void Admit(Hello caller, ushort method)
-    {
-    }
+    public void Admit(Hello caller, ushort method) { }
 
     public ReadOnlyMemory<byte> AdmitWrite(Hello caller, WriteForm form, ReadOnlyMemory<byte> command) => command;
 

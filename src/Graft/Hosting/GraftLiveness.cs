@@ -19,7 +19,10 @@ public sealed class GraftLiveness : IHealthCheck
     /// Returns unhealthy, with the reason, if any node of the host has failed permanently; otherwise healthy. Does not
     /// contact other nodes or wait.
     /// </summary>
-    public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    public async Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context,
+        CancellationToken cancellationToken = default
+    )
     {
         foreach (HostedNode hosted in _nodes)
         {

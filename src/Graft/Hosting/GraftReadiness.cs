@@ -20,7 +20,10 @@ public sealed class GraftReadiness : IHealthCheck
     /// Returns unhealthy, with the reason, while a node of the host is starting or cannot serve one of its groups;
     /// otherwise healthy.
     /// </summary>
-    public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    public async Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context,
+        CancellationToken cancellationToken = default
+    )
     {
         var data = new Dictionary<string, object>(StringComparer.Ordinal);
         string? why = null;
@@ -28,7 +31,9 @@ public sealed class GraftReadiness : IHealthCheck
         {
             if (hosted.Node is not { } node)
             {
-                why ??= hosted.StartError is { } refused ? $"The node didn't start. {refused.Message}" : "The node is starting.";
+                why ??= hosted.StartError is { } refused
+                    ? $"The node didn't start. {refused.Message}"
+                    : "The node is starting.";
                 continue;
             }
 

@@ -46,8 +46,12 @@ internal static class GraftSection
         (nameof(TlsOptions.KeyPath), static (tls, key) => tls with { KeyPath = key.Value }),
         (nameof(TlsOptions.Password), static (tls, key) => tls with { Password = key.Value }),
         (nameof(TlsOptions.AuthorityPath), static (tls, key) => tls with { AuthorityPath = key.Value }),
-        (nameof(TlsOptions.RequiresClientCertificate),
-            static (tls, key) => tls with { RequiresClientCertificate = ReadBoolean(key) }),
+        (nameof(TlsOptions.RequiresClientCertificate), static (tls, key) =>
+            tls with
+            {
+                RequiresClientCertificate = ReadBoolean(key),
+            }
+        ),
         (nameof(TlsOptions.AllowsPlain), static (tls, key) => tls with { AllowsPlain = ReadBoolean(key) }),
         (nameof(TlsOptions.ServerName), static (tls, key) => tls with { ServerName = key.Value }),
     ];
@@ -98,19 +102,22 @@ internal static class GraftSection
     }
 
     private static Option Text(string name, Action<GraftOptions, string> set) => new(name, (options, key) =>
-    {
-        if (key.Value is { } value)
         {
-            set(options, value);
-        }
-    });
+            if (key.Value is { } value)
+            {
+                set(options, value);
+            }
+        });
 
     private static Option Flag(string name, Action<NodeOptions, bool> set) => Value(name, ReadBoolean, set);
 
     private static Option Number(string name, Action<NodeOptions, int> set) => Value(name, ReadInt32, set);
 
     private static Option Time(string name, Action<NodeOptions, TimeSpan> set) =>
-        Value(name, ReadTimeSpan, set) with { IsTime = true };
+        Value(name, ReadTimeSpan, set) with
+        {
+            IsTime = true,
+        };
 
     private static Option Value<T>(string name, Func<IConfigurationSection, T> read, Action<NodeOptions, T> set) =>
         new(name, (options, key) =>
@@ -137,8 +144,12 @@ internal static class GraftSection
     private static TimeSpan ReadTimeSpan(IConfigurationSection key) =>
         (TimeSpan)Read(key, new TimeSpanConverter().ConvertFromInvariantString, "a time as hours:minutes:seconds");
 
-    private static MemberKind ReadMemberKind(IConfigurationSection key) => (MemberKind)Read(
-        key, static text => Enum.Parse<MemberKind>(text, ignoreCase: true), "Voter, Learner or Witness");
+    private static MemberKind ReadMemberKind(IConfigurationSection key) =>
+        (MemberKind)Read(
+            key,
+            static text => Enum.Parse<MemberKind>(text, ignoreCase: true),
+            "Voter, Learner or Witness"
+        );
 
     private static object Read(IConfigurationSection key, Func<string, object?> convert, string expected)
     {

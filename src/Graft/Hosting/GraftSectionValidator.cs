@@ -25,8 +25,11 @@ internal sealed class GraftSectionValidator(IConfiguration section) : IValidateO
 
         if (known == nameof(GraftOptions.Tls))
         {
-            return child.GetChildren().Where(static part => Find(part, GraftSection.TlsNames) is null)
-                .Select(static part => DescribeUnknown(part, GraftSection.TlsNames)).FirstOrDefault();
+            return child
+                .GetChildren()
+                .Where(static part => Find(part, GraftSection.TlsNames) is null)
+                .Select(static part => DescribeUnknown(part, GraftSection.TlsNames))
+                .FirstOrDefault();
         }
 
         if (known == nameof(GraftOptions.Join) && child.Value is { Length: > 0 } text)
@@ -45,9 +48,12 @@ internal sealed class GraftSectionValidator(IConfiguration section) : IValidateO
     private static string DescribeUnknown(IConfigurationSection child, IReadOnlyList<string> names)
     {
         string nearest = names.MinBy(name => Distance(name, child.Key))!;
-        return $"{child.Path} isn't an option of a node. " + (Distance(nearest, child.Key) <= 3
-            ? $"Did you mean {nearest}?"
-            : $"There are {string.Join(", ", names.Order(StringComparer.Ordinal))}.");
+        return $"{child.Path} isn't an option of a node. "
+            + (
+                Distance(nearest, child.Key) <= 3
+                    ? $"Did you mean {nearest}?"
+                    : $"There are {string.Join(", ", names.Order(StringComparer.Ordinal))}."
+            );
     }
 
     // Case-insensitive Levenshtein distance.

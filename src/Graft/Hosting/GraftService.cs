@@ -21,8 +21,8 @@ internal sealed partial class GraftService(
     HostedMachines machines,
     HostedNode hosted,
     IHostApplicationLifetime lifetime,
-    ILogger<GraftNode> logger)
-    : IHostedLifecycleService, IDisposable
+    ILogger<GraftNode> logger
+) : IHostedLifecycleService, IDisposable
 {
     private static readonly TimeSpan StopDelay = TimeSpan.FromMilliseconds(100);
 
@@ -107,10 +107,7 @@ internal sealed partial class GraftService(
             NodeOptions told = options.Value.ToNodeOptions();
             hosted.Timeout = told.DefaultTimeout;
             told.Logger ??= logger;
-            GraftNode node = await GraftNode.StartAsync(
-                told,
-                group => machines.New(group, told.Groups),
-                _stop.Token);
+            GraftNode node = await GraftNode.StartAsync(told, group => machines.New(group, told.Groups), _stop.Token);
             _node = node;
             foreach (string note in node.Notes)
             {
@@ -148,8 +145,17 @@ internal sealed partial class GraftService(
 
     // Exceptions whose message is sufficient. Others, such as those from the application's constructors, are logged
     // with their stack trace.
-    private static bool IsExpected(Exception refused) => refused is OptionsValidationException or ArgumentException or IOException or GraftException
-        or StorageRefusedException or StorageFailedException or DiskException or SnapshotException or FoundingRefusedException;
+    private static bool IsExpected(Exception refused) =>
+        refused
+            is OptionsValidationException
+                or ArgumentException
+                or IOException
+                or GraftException
+                or StorageRefusedException
+                or StorageFailedException
+                or DiskException
+                or SnapshotException
+                or FoundingRefusedException;
 
     // Wait until the host has started. Otherwise its other services would see a canceled startup, and most of them
     // throw. Calls to the node are not rejected any earlier either: a background service that lets the rejection escape
@@ -234,13 +240,14 @@ internal sealed partial class GraftService(
         }
     }
 
-    private static string Describe(NodeOrigin origin) => origin switch
-    {
-        NodeOrigin.Founded => "founded now",
-        NodeOrigin.Joined => "joined now",
-        NodeOrigin.Removed => "which has removed it",
-        _ => "known from its data directory; Join isn't looked at",
-    };
+    private static string Describe(NodeOrigin origin) =>
+        origin switch
+        {
+            NodeOrigin.Founded => "founded now",
+            NodeOrigin.Joined => "joined now",
+            NodeOrigin.Removed => "which has removed it",
+            _ => "known from its data directory; Join isn't looked at",
+        };
 
     private async Task WatchAsync(GraftNode node)
     {
@@ -267,9 +274,15 @@ internal sealed partial class GraftService(
     private async Task WatchRemovedAsync(GraftNode node)
     {
         Removal removal = await node.Removed;
-        Log.Removed(logger, node.Id, removal.Group, removal.Index, removal.ShallStop
-            ? "It was asked to stop, and does."
-            : "It idles. To have it back as a new member, stop it, delete its data directory and start it with Join.");
+        Log.Removed(
+            logger,
+            node.Id,
+            removal.Group,
+            removal.Index,
+            removal.ShallStop
+                ? "It was asked to stop, and does."
+                : "It idles. To have it back as a new member, stop it, delete its data directory and start it with Join."
+        );
         if (removal.ShallStop)
         {
             lifetime.StopApplication();
@@ -278,8 +291,18 @@ internal sealed partial class GraftService(
 
     private static partial class Log
     {
-        [LoggerMessage(1001, LogLevel.Information, "{Node} of cluster {Cluster} ({Origin}) is up and listens on {Address}.")]
-        internal static partial void Started(ILogger logger, Consensus.NodeId node, Consensus.ClusterId cluster, string origin, string address);
+        [LoggerMessage(
+            1001,
+            LogLevel.Information,
+            "{Node} of cluster {Cluster} ({Origin}) is up and listens on {Address}."
+        )]
+        internal static partial void Started(
+            ILogger logger,
+            Consensus.NodeId node,
+            Consensus.ClusterId cluster,
+            string origin,
+            string address
+        );
 
         [LoggerMessage(1002, LogLevel.Information, "{Node} has stopped; its log is closed in order.")]
         internal static partial void Stopped(ILogger logger, Consensus.NodeId node);
@@ -290,8 +313,18 @@ internal sealed partial class GraftService(
         [LoggerMessage(1004, LogLevel.Critical, "{Node} can't go on and answers nobody any more: {Reason}")]
         internal static partial void Failed(ILogger logger, Consensus.NodeId node, string reason, Exception failure);
 
-        [LoggerMessage(1005, LogLevel.Warning, "{Node} was removed from {Group} by the configuration at index {Index}. {Then}")]
-        internal static partial void Removed(ILogger logger, Consensus.NodeId node, Consensus.GroupId group, Consensus.LogIndex index, string then);
+        [LoggerMessage(
+            1005,
+            LogLevel.Warning,
+            "{Node} was removed from {Group} by the configuration at index {Index}. {Then}"
+        )]
+        internal static partial void Removed(
+            ILogger logger,
+            Consensus.NodeId node,
+            Consensus.GroupId group,
+            Consensus.LogIndex index,
+            string then
+        );
 
         [LoggerMessage(1006, LogLevel.Information, "{Parting}")]
         internal static partial void Parted(ILogger logger, string parting);
@@ -299,30 +332,41 @@ internal sealed partial class GraftService(
         [LoggerMessage(1008, LogLevel.Critical, "The node can't start. {Reason}")]
         internal static partial void NotStarted(ILogger logger, string reason, Exception? bug);
 
-        [LoggerMessage(1009, LogLevel.Information, "The node was stopped before it was up. What it had begun goes on at its next start.")]
+        [LoggerMessage(
+            1009,
+            LogLevel.Information,
+            "The node was stopped before it was up. What it had begun goes on at its next start."
+        )]
         internal static partial void StoppedEarly(ILogger logger);
 
         [LoggerMessage(
             1014,
             LogLevel.Warning,
             "This node has founded cluster {Cluster}, and is its only member. Other instances join it if they start "
-            + "with the setting Graft:Join:0={Address}. If this one was to join others, they are two clusters now, and "
-            + "each runs all work: stop this one, delete {Directory}, and start it with the address of another in "
-            + "Graft:Join:0.")]
+                + "with the setting Graft:Join:0={Address}. If this one was to join others, they are two clusters now, and "
+                + "each runs all work: stop this one, delete {Directory}, and start it with the address of another in "
+                + "Graft:Join:0."
+        )]
         internal static partial void Founded(
-            ILogger logger, Consensus.ClusterId cluster, string address, string directory);
+            ILogger logger,
+            Consensus.ClusterId cluster,
+            string address,
+            string directory
+        );
 
         [LoggerMessage(
             1011,
             LogLevel.Warning,
             "The cluster hasn't created {Group} yet, which this program has a state machine for. "
-            + "The node goes on asking. {Reason}")]
+                + "The node goes on asking. {Reason}"
+        )]
         internal static partial void GroupLate(ILogger logger, Consensus.GroupId group, string reason);
 
         [LoggerMessage(
             1012,
             LogLevel.Error,
-            "The cluster won't create {Group}, which this program has a state machine for. {Reason}")]
+            "The cluster won't create {Group}, which this program has a state machine for. {Reason}"
+        )]
         internal static partial void NoGroup(ILogger logger, Consensus.GroupId group, string reason);
     }
 }

@@ -38,14 +38,20 @@ public static class GraftServiceCollectionExtensions
     /// <typeparam name="TResult">The type of the commands' results.</typeparam>
     /// <returns>The same service collection, for chaining.</returns>
     [RequiresUnreferencedCode("JSON by reflection. Where code is trimmed, pass the JsonTypeInfo of both types.")]
-    [RequiresDynamicCode("JSON by reflection. Where code is compiled ahead of time, pass the JsonTypeInfo of both types.")]
-    public static IServiceCollection AddGraft<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMachine, TCommand, TResult>(
-        this IServiceCollection services, IConfiguration section)
+    [RequiresDynamicCode(
+        "JSON by reflection. Where code is compiled ahead of time, pass the JsonTypeInfo of both types."
+    )]
+    public static IServiceCollection AddGraft<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMachine,
+        TCommand,
+        TResult
+    >(this IServiceCollection services, IConfiguration section)
         where TMachine : class, IStateMachine<TCommand, TResult> =>
         services.AddGraft<TMachine, TCommand, TResult>(
             section,
             (JsonTypeInfo<TCommand>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TCommand)),
-            (JsonTypeInfo<TResult>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TResult)));
+            (JsonTypeInfo<TResult>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TResult))
+        );
 
     /// <summary>
     /// Adds a node with a replicated state machine. Commands and results are serialized as JSON using source-generated
@@ -56,19 +62,29 @@ public static class GraftServiceCollectionExtensions
     /// <param name="commands">The JSON metadata for commands.</param>
     /// <param name="results">The JSON metadata for results.</param>
     /// <inheritdoc cref="AddGraft{TMachine, TCommand, TResult}(IServiceCollection, IConfiguration)"/>
-    public static IServiceCollection AddGraft<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMachine, TCommand, TResult>(
-        this IServiceCollection services, IConfiguration section, JsonTypeInfo<TCommand> commands, JsonTypeInfo<TResult> results)
+    public static IServiceCollection AddGraft<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMachine,
+        TCommand,
+        TResult
+    >(
+        this IServiceCollection services,
+        IConfiguration section,
+        JsonTypeInfo<TCommand> commands,
+        JsonTypeInfo<TResult> results
+    )
         where TMachine : class, IStateMachine<TCommand, TResult>
     {
         var hosted = new HostedNode();
-        AddNode(services, section, hosted, (provider, group) => new TypedStateMachine<TCommand, TResult>(
-            group == GraftNode.DefaultGroup
-                ? provider.GetRequiredService<TMachine>()
-                : ActivatorUtilities.CreateInstance<TMachine>(provider),
-            commands,
-            results,
-            warn: reason => MachineEvents.Partial(
-                provider.GetRequiredService<ILogger<GraftNode>>(), group, reason)));
+        AddNode(services, section, hosted, (provider, group) =>
+            new TypedStateMachine<TCommand, TResult>(
+                group == GraftNode.DefaultGroup
+                    ? provider.GetRequiredService<TMachine>()
+                    : ActivatorUtilities.CreateInstance<TMachine>(provider),
+                commands,
+                results,
+                warn: reason => MachineEvents.Partial(provider.GetRequiredService<ILogger<GraftNode>>(), group, reason)
+            )
+        );
         services.AddSingleton<TMachine>();
         var node = new RaftNode<TMachine, TCommand, TResult>(commands, results, hosted);
         services.AddSingleton<IRaftNode<TMachine, TCommand, TResult>>(node);
@@ -110,7 +126,10 @@ public static class GraftServiceCollectionExtensions
     /// </exception>
     /// <exception cref="InvalidOperationException">The group has already been added.</exception>
     public static IServiceCollection AddGraftGroup(
-        this IServiceCollection services, GroupId id, Func<IServiceProvider, IStateMachine> machine)
+        this IServiceCollection services,
+        GroupId id,
+        Func<IServiceProvider, IStateMachine> machine
+    )
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(machine);
@@ -120,16 +139,21 @@ public static class GraftServiceCollectionExtensions
         }
 
         bool isThere = services.Any(service =>
-            service.ServiceType == typeof(HostedGroup) && ((HostedGroup)service.ImplementationInstance!).Id == id);
+            service.ServiceType == typeof(HostedGroup) && ((HostedGroup)service.ImplementationInstance!).Id == id
+        );
         return isThere
             ? throw new InvalidOperationException(
-                $"AddGraftGroup was called for {id} before. Give each group an id of its own.")
+                $"AddGraftGroup was called for {id} before. Give each group an id of its own."
+            )
             : services.AddSingleton(new HostedGroup(id, machine));
     }
 
     private static IServiceCollection AddNode(
-        IServiceCollection services, IConfiguration section, HostedNode hosted,
-        Func<IServiceProvider, GroupId, IStateMachine> machine)
+        IServiceCollection services,
+        IConfiguration section,
+        HostedNode hosted,
+        Func<IServiceProvider, GroupId, IStateMachine> machine
+    )
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(section);
@@ -137,13 +161,15 @@ public static class GraftServiceCollectionExtensions
         {
             throw new InvalidOperationException(
                 "AddGraft was called before, and a host has one node. Locks and other blocks use that one, so leave "
-                + "this call out. For another state machine call AddGraftGroup; for another node, "
-                + "GraftNode.StartAsync.");
+                    + "this call out. For another state machine call AddGraftGroup; for another node, "
+                    + "GraftNode.StartAsync."
+            );
         }
 
         services.AddOptions<GraftOptions>().Configure(options => GraftSection.Bind(section, options));
         services.AddSingleton<IOptionsChangeTokenSource<GraftOptions>>(
-            new ConfigurationChangeTokenSource<GraftOptions>(section));
+            new ConfigurationChangeTokenSource<GraftOptions>(section)
+        );
         services.AddSingleton<IValidateOptions<GraftOptions>, GraftOptionsValidator>();
         services.AddSingleton<IValidateOptions<GraftOptions>>(new GraftSectionValidator(section));
         services.AddSingleton(hosted);
@@ -151,16 +177,29 @@ public static class GraftServiceCollectionExtensions
         services.TryAddSingleton(static provider => new GraftReadiness(provider.GetServices<HostedNode>()));
         services.Configure<HealthCheckServiceOptions>(static checks =>
         {
-            checks.Registrations.Add(new HealthCheckRegistration(
-                "graft-live", static provider => provider.GetRequiredService<GraftLiveness>(), failureStatus: null, ["graft", "live"]));
-            checks.Registrations.Add(new HealthCheckRegistration(
-                "graft-ready", static provider => provider.GetRequiredService<GraftReadiness>(), failureStatus: null, ["graft", "ready"]));
+            checks.Registrations.Add(
+                new HealthCheckRegistration(
+                    "graft-live",
+                    static provider => provider.GetRequiredService<GraftLiveness>(),
+                    failureStatus: null,
+                    ["graft", "live"]
+                )
+            );
+            checks.Registrations.Add(
+                new HealthCheckRegistration(
+                    "graft-ready",
+                    static provider => provider.GetRequiredService<GraftReadiness>(),
+                    failureStatus: null,
+                    ["graft", "ready"]
+                )
+            );
         });
         return services.AddHostedService(provider => new GraftService(
             provider.GetRequiredService<IOptions<GraftOptions>>(),
             new HostedMachines(provider, machine, provider.GetServices<HostedGroup>()),
             hosted,
             provider.GetRequiredService<IHostApplicationLifetime>(),
-            provider.GetRequiredService<ILogger<GraftNode>>()));
+            provider.GetRequiredService<ILogger<GraftNode>>()
+        ));
     }
 }

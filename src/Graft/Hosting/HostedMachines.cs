@@ -9,7 +9,10 @@ namespace Graft;
 /// </param>
 /// <param name="groups">The groups that have their own state machine factories.</param>
 internal sealed class HostedMachines(
-    IServiceProvider services, Func<IServiceProvider, GroupId, IStateMachine> first, IEnumerable<HostedGroup> groups)
+    IServiceProvider services,
+    Func<IServiceProvider, GroupId, IStateMachine> first,
+    IEnumerable<HostedGroup> groups
+)
 {
     private readonly HostedGroup[] _groups = [.. groups];
 

@@ -11,9 +11,7 @@ public sealed class HostedNode
     private readonly TaskCompletionSource<GraftNode> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private GraftNode? _node;
 
-    internal HostedNode()
-    {
-    }
+    internal HostedNode() { }
 
     /// <summary>Gets the node, or null if it has not started yet.</summary>
     public GraftNode? Node
@@ -72,7 +70,10 @@ public sealed class HostedNode
         }
         catch (TimeoutException)
         {
-            throw new RejectedException(RejectReason.TimedOut, "This node isn't up yet: it is starting, or joining its cluster.");
+            throw new RejectedException(
+                RejectReason.TimedOut,
+                "This node isn't up yet: it is starting, or joining its cluster."
+            );
         }
         catch (Exception refused) when (refused == StartError)
         {

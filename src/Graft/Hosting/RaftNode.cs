@@ -26,7 +26,8 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
     /// <exception cref="InvalidOperationException">
     /// The node has not started yet. Use <see cref="StartedAsync"/> to wait for it.
     /// </exception>
-    public GraftNode Node => _hosted.Node ?? throw new InvalidOperationException("The node isn't up yet. Wait for it by StartedAsync.");
+    public GraftNode Node =>
+        _hosted.Node ?? throw new InvalidOperationException("The node isn't up yet. Wait for it by StartedAsync.");
 
     /// <summary>Gets the group that the state machine belongs to.</summary>
     /// <exception cref="InvalidOperationException">
@@ -64,7 +65,10 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
 
     /// <inheritdoc/>
     public async ValueTask<LogIndex> ResolveAsync(
-        WriteId write, TimeSpan timeout = default, CancellationToken cancellation = default)
+        WriteId write,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         GraftNode node;
         try
@@ -75,7 +79,9 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
         {
             // Only the lookup was rejected. A RejectedException would tell the caller to send the command again.
             throw new UnknownOutcomeException(
-                $"The outcome of the write could not be looked up. {notStarted.Message}", write);
+                $"The outcome of the write could not be looked up. {notStarted.Message}",
+                write
+            );
         }
 
         return (await node.Group().ResolveAsync(write, timeout).AsTask().WaitAsync(cancellation)).Index;
@@ -87,7 +93,9 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
         {
             // The command was proposed by a version that didn't validate commands. Deserializing this marker would
             // return a result that was never computed.
-            throw new JsonException($"The state machine that answered doesn't know this {typeof(TCommand).Name}, and did nothing (entry {written.Index}). Update the program of all nodes.");
+            throw new JsonException(
+                $"The state machine that answered doesn't know this {typeof(TCommand).Name}, and did nothing (entry {written.Index}). Update the program of all nodes."
+            );
         }
 
         try
@@ -96,18 +104,30 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
         }
         catch (NotSupportedException unread)
         {
-            throw new JsonException($"The command was carried out at entry {written.Index}, and its answer can't be read as {typeof(TResult).Name}. {unread.Message}", unread);
+            throw new JsonException(
+                $"The command was carried out at entry {written.Index}, and its answer can't be read as {typeof(TResult).Name}. {unread.Message}",
+                unread
+            );
         }
     }
 
     /// <inheritdoc/>
-    public async ValueTask<T> ReadAsync<T>(Func<TMachine, T> read, ReadConsistency consistency = default, CancellationToken cancellation = default)
+    public async ValueTask<T> ReadAsync<T>(
+        Func<TMachine, T> read,
+        ReadConsistency consistency = default,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(read);
         T answer = default!;
         GraftNode node = await _hosted.UntilUpAsync(cancellation);
-        await node.Group().VisitAsync(
-            machine => answer = read((TMachine)((TypedStateMachine<TCommand, TResult>)machine).Machine), consistency, default, cancellation);
+        await node.Group()
+            .VisitAsync(
+                machine => answer = read((TMachine)((TypedStateMachine<TCommand, TResult>)machine).Machine),
+                consistency,
+                default,
+                cancellation
+            );
         return answer;
     }
 }

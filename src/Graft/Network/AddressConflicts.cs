@@ -78,7 +78,8 @@ internal sealed class AddressConflicts(TimeProvider time)
                 string place = claim.Advertised is { } address ? $" at {address}" : "";
                 sentences.Add(
                     $"Cluster {claim.Cluster} has {own} as the address of its member {claim.Expected}: "
-                    + $"{claim.Node}{place} looks for it there.");
+                        + $"{claim.Node}{place} looks for it there."
+                );
             }
         }
 

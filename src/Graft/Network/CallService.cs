@@ -5,8 +5,12 @@ namespace Graft;
 
 /// <summary>Handles RPCs from clients and other nodes.</summary>
 internal sealed class CallService(
-    NodeRuntime runtime, LeaderRequests desk, INodeGuard? guard, Func<ValueTask<NodeVitals>> vitals,
-    Action<ReadOnlyMemory<byte>>? told)
+    NodeRuntime runtime,
+    LeaderRequests desk,
+    INodeGuard? guard,
+    Func<ValueTask<NodeVitals>> vitals,
+    Action<ReadOnlyMemory<byte>>? told
+)
 {
     /// <summary>
     /// The maximum number of times a request is forwarded. Reaching it means that the forwarding nodes disagree about
@@ -21,9 +25,18 @@ internal sealed class CallService(
     {
         if (runtime.Find(request.Group) is not { } group)
         {
-            return request.Method == CallMethod.Describe && request.Caller.Node is not null && runtime.IsDeleted(request.Group)
-                ? Done(new GroupInfo(default, null, default, default, Membership.Empty, []) { IsDeleted = true }.Encode())
-                : Failure(ReplyStatus.Rejected, RejectReason.NoSuchGroup, $"{runtime.Identity.Node} has no {request.Group}.");
+            return
+                request.Method == CallMethod.Describe
+                && request.Caller.Node is not null
+                && runtime.IsDeleted(request.Group)
+                ? Done(
+                    new GroupInfo(default, null, default, default, Membership.Empty, []) { IsDeleted = true }.Encode()
+                )
+                : Failure(
+                    ReplyStatus.Rejected,
+                    RejectReason.NoSuchGroup,
+                    $"{runtime.Identity.Node} has no {request.Group}."
+                );
         }
 
         try
@@ -38,8 +51,18 @@ internal sealed class CallService(
                 CallMethod.Write => await WriteAsync(group, request, cancellation),
                 CallMethod.Read => await ReadAsync(group, request, cancellation),
                 CallMethod.Describe => Done((await group.DescribeAsync()).Encode()) with { ChangedNothing = true },
-                CallMethod.ChangeMembers or CallMethod.PlanMembers or CallMethod.ListMembers => Done(WriteReply.Encode(
-                    await desk.RequestAsync(group, request.Method, request.Body.ToArray(), request.Remaining, request.Hops, cancellation))),
+                CallMethod.ChangeMembers or CallMethod.PlanMembers or CallMethod.ListMembers => Done(
+                    WriteReply.Encode(
+                        await desk.RequestAsync(
+                            group,
+                            request.Method,
+                            request.Body.ToArray(),
+                            request.Remaining,
+                            request.Hops,
+                            cancellation
+                        )
+                    )
+                ),
                 CallMethod.Removed => HandleRemoved(group, request),
                 CallMethod.Transfer => await TransferAsync(group, request, cancellation),
                 CallMethod.FindSnapshot => await FindSnapshotAsync(group, request),
@@ -49,16 +72,26 @@ internal sealed class CallService(
                 CallMethod.ListGroups => await ListGroupsAsync(group, request, cancellation),
                 CallMethod.Vitals => Done((await vitals()).Encode()) with { ChangedNothing = true },
                 CallMethod.Tell => HandleTell(request),
-                _ => Failure(ReplyStatus.Rejected, RejectReason.Malformed, $"Method {request.Method} is unknown here; this node may be older than its caller."),
+                _ => Failure(
+                    ReplyStatus.Rejected,
+                    RejectReason.Malformed,
+                    $"Method {request.Method} is unknown here; this node may be older than its caller."
+                ),
             };
         }
         catch (OverloadedException overloaded)
         {
-            return Failure(ReplyStatus.Rejected, overloaded.Reason, overloaded.Message) with { RetryAfter = overloaded.RetryAfter };
+            return Failure(ReplyStatus.Rejected, overloaded.Reason, overloaded.Message) with
+            {
+                RetryAfter = overloaded.RetryAfter,
+            };
         }
         catch (MembershipRefusedException refused)
         {
-            var body = new FailureReply(refused.Reason, refused.Leader, default, refused.Message) { Members = (refused.Refusal, refused.Index) };
+            var body = new FailureReply(refused.Reason, refused.Leader, default, refused.Message)
+            {
+                Members = (refused.Refusal, refused.Index),
+            };
             return new CallReply(ReplyStatus.Rejected, body.Encode());
         }
         catch (RejectedException rejected)
@@ -71,8 +104,14 @@ internal sealed class CallService(
         }
         catch (UnknownOutcomeException unknown)
         {
-            RejectReason why = unknown.IsAnswerLost ? RejectReason.TooLarge : unknown.IsForgotten ? RejectReason.AnswerForgotten : RejectReason.None;
-            return new CallReply(ReplyStatus.Unknown, new FailureReply(why, null, unknown.Write, unknown.Message).Encode());
+            RejectReason why =
+                unknown.IsAnswerLost ? RejectReason.TooLarge
+                : unknown.IsForgotten ? RejectReason.AnswerForgotten
+                : RejectReason.None;
+            return new CallReply(
+                ReplyStatus.Unknown,
+                new FailureReply(why, null, unknown.Write, unknown.Message).Encode()
+            );
         }
         catch (ReadFailedException failed)
         {
@@ -95,10 +134,16 @@ internal sealed class CallService(
         ReadOnlyMemory<byte> command = call.Command.ToArray();
         command = GuardOf(request)?.AdmitWrite(request.Caller, call.Form, command) ?? command;
         bool isAtEnd = request.Hops >= HopsMax;
-        WriteOptions options = call.Options with { Timeout = request.Remaining, IsLocalOnly = call.Options.IsLocalOnly || isAtEnd };
-        WriteResult result = await (call.Form == WriteForm.Command
-            ? desk.Writes.WriteAsync(group, command, options, request.Caller, request.Hops, cancellation)
-            : group.WriteAsync(call.Form, command, options, cancellation, request.Hops));
+        WriteOptions options = call.Options with
+        {
+            Timeout = request.Remaining,
+            IsLocalOnly = call.Options.IsLocalOnly || isAtEnd,
+        };
+        WriteResult result = await (
+            call.Form == WriteForm.Command
+                ? desk.Writes.WriteAsync(group, command, options, request.Caller, request.Hops, cancellation)
+                : group.WriteAsync(call.Form, command, options, cancellation, request.Hops)
+        );
         if (!result.Answer.IsEmpty && GuardOf(request) is { } judge)
         {
             result = result with { Answer = judge.Release(request.Caller, result.Answer) };
@@ -134,8 +179,15 @@ internal sealed class CallService(
         {
             QueryResult result = await group.ReadAsync(call.Consistency, query, request.Remaining, cancellation);
             return result.Answer.Length <= AnswerBytesMax
-                ? Done(ReadReply.Encode(result)) with { ChangedNothing = true }
-                : Failure(ReplyStatus.Rejected, RejectReason.TooLarge, $"{TooLong(result.Answer.Length)} Ask for less at a time.");
+                ? Done(ReadReply.Encode(result)) with
+                {
+                    ChangedNothing = true,
+                }
+                : Failure(
+                    ReplyStatus.Rejected,
+                    RejectReason.TooLarge,
+                    $"{TooLong(result.Answer.Length)} Ask for less at a time."
+                );
         }
         catch (QueryFailedException failed)
         {
@@ -151,7 +203,11 @@ internal sealed class CallService(
         }
 
         GroupStatus status = await group.GetGroupStatusAsync();
-        return Failure(ReplyStatus.NotRead, Outage.IsCertain(status) ? RejectReason.NoQuorum : RejectReason.NoLeader, StatusExplanation.OfLeaderless(status));
+        return Failure(
+            ReplyStatus.NotRead,
+            Outage.IsCertain(status) ? RejectReason.NoQuorum : RejectReason.NoLeader,
+            StatusExplanation.OfLeaderless(status)
+        );
     }
 
     private CallReply HandleTell(CallRequest request)
@@ -176,26 +232,39 @@ internal sealed class CallService(
         // that joined without this node's knowledge is not trusted; the node then discovers its removal on its own.
         if (request.Caller.Node is not { } caller || !group.View.Membership.Contains(caller))
         {
-            return Failure(ReplyStatus.Rejected, RejectReason.Malformed, $"{runtime.Identity.Node} believes only members of {group.Id} that it was removed.");
+            return Failure(
+                ReplyStatus.Rejected,
+                RejectReason.Malformed,
+                $"{runtime.Identity.Node} believes only members of {group.Id} that it was removed."
+            );
         }
 
         group.OnRemoved(call.Index, call.ShallStop, call.Successors);
         return Done(default);
     }
 
-    private async ValueTask<CallReply> TransferAsync(GroupActor group, CallRequest request, CancellationToken cancellation)
+    private async ValueTask<CallReply> TransferAsync(
+        GroupActor group,
+        CallRequest request,
+        CancellationToken cancellation
+    )
     {
         if (!TransferCall.TryRead(request.Body.Span, out TransferCall call))
         {
             return Malformed("a transfer");
         }
 
-        return Done(WriteReply.Encode(await desk.TransferAsync(group, call, request.Remaining, request.Hops, cancellation)));
+        return Done(
+            WriteReply.Encode(await desk.TransferAsync(group, call, request.Remaining, request.Hops, cancellation))
+        );
     }
 
     private static async ValueTask<CallReply> FindSnapshotAsync(GroupActor group, CallRequest request) =>
         request.Caller.Node is not null && SnapshotPlace.TryRead(request.Body.Span, out SnapshotPlace wanted)
-            ? Done((await group.FindSnapshotAsync(wanted)).Encode()) with { ChangedNothing = true }
+            ? Done((await group.FindSnapshotAsync(wanted)).Encode()) with
+            {
+                ChangedNothing = true,
+            }
             : Malformed("a node's question for a snapshot");
 
     private static async ValueTask<CallReply> RenewSnapshotAsync(GroupActor group, CallRequest request) =>
@@ -203,9 +272,16 @@ internal sealed class CallService(
             ? Done((await group.RenewSnapshotAsync(held.Last.Index)).Encode())
             : Malformed("a node's wish for a newer snapshot");
 
-    private async ValueTask<CallReply> ListGroupsAsync(GroupActor group, CallRequest request, CancellationToken cancellation) =>
+    private async ValueTask<CallReply> ListGroupsAsync(
+        GroupActor group,
+        CallRequest request,
+        CancellationToken cancellation
+    ) =>
         request.Caller.Node is not null && group.Id == GroupRegistry.First
-            ? Done(GroupList.Encode(await runtime.ListGroupsAsync(group, request.Remaining, cancellation))) with { ChangedNothing = true }
+            ? Done(GroupList.Encode(await runtime.ListGroupsAsync(group, request.Remaining, cancellation))) with
+            {
+                ChangedNothing = true,
+            }
             : Malformed("a node's question for the groups");
 
     private static async ValueTask<CallReply> OfferSnapshotAsync(GroupActor group, CallRequest request)
@@ -217,14 +293,20 @@ internal sealed class CallService(
 
         return await group.OfferSnapshotAsync(caller, held)
             ? Done(default)
-            : Failure(ReplyStatus.Rejected, RejectReason.Malformed, $"The snapshot {held.Last} isn't offered to {caller} by {group.Id}'s leader.");
+            : Failure(
+                ReplyStatus.Rejected,
+                RejectReason.Malformed,
+                $"The snapshot {held.Last} isn't offered to {caller} by {group.Id}'s leader."
+            );
     }
 
     private static CallReply Done(ReadOnlyMemory<byte> body) => new(ReplyStatus.Done, body);
 
-    private static string TooLong(int bytes) => $"The state machine's answer has {bytes} bytes; a call carries up to {AnswerBytesMax}.";
+    private static string TooLong(int bytes) =>
+        $"The state machine's answer has {bytes} bytes; a call carries up to {AnswerBytesMax}.";
 
-    private static CallReply Malformed(string what) => Failure(ReplyStatus.Rejected, RejectReason.Malformed, $"The body is not {what} that this version knows.");
+    private static CallReply Malformed(string what) =>
+        Failure(ReplyStatus.Rejected, RejectReason.Malformed, $"The body is not {what} that this version knows.");
 
     private static CallReply Failure(ushort status, RejectReason reason, string text, NodeId? leader = null) =>
         new(status, new FailureReply(reason, leader, default, text).Encode());

@@ -27,7 +27,9 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
     internal async Task ForwardAsync(GroupActor group, PendingWrite write)
     {
         WriteSession session = _sessions.GetOrAdd(
-            Planted.SessionForAllGroups ? default : group.Id, static _ => new WriteSession());
+            Planted.SessionForAllGroups ? default : group.Id,
+            static _ => new WriteSession()
+        );
         WriteOptions options = write.Options;
         bool isOurs = options.Session == 0 && write.Form == WriteForm.Command && !Planted.ForwardsWithoutNumber;
         bool isPassed = true;
@@ -68,7 +70,11 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
                 if (isOurs && options.Session == 0)
                 {
                     await session.OpenAsync(
-                        () => OpenSessionAsync(group, leader, write.Deadline, reign), WaitTime.Clamp(write.Deadline - clock.Now), clock.Time, CancellationToken.None);
+                        () => OpenSessionAsync(group, leader, write.Deadline, reign),
+                        WaitTime.Clamp(write.Deadline - clock.Now),
+                        clock.Time,
+                        CancellationToken.None
+                    );
                     if (!session.TryNumber(write.Options, out WriteOptions numbered))
                     {
                         await clock.Time.PauseAsync(Pause, reign);
@@ -80,7 +86,13 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
 
                 var call = new WriteCall(write.Form, options, write.Command);
                 WriteAttempt attempt = await SendAsync(
-                    group.Id, leader, call, write.Hops, write.Deadline, options.Session == 0 ? CancellationToken.None : reign);
+                    group.Id,
+                    leader,
+                    call,
+                    write.Hops,
+                    write.Deadline,
+                    options.Session == 0 ? CancellationToken.None : reign
+                );
                 if (attempt.Result is { } result)
                 {
                     isUnresolved = false;
@@ -88,7 +100,10 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
                     return;
                 }
 
-                GraftException? end = fate.Judge(attempt, Planted.ForwardsWithoutNumber ? new WriteId(default, 1, 1) : NameOf(options));
+                GraftException? end = fate.Judge(
+                    attempt,
+                    Planted.ForwardsWithoutNumber ? new WriteId(default, 1, 1) : NameOf(options)
+                );
                 if (attempt.Reason == RejectReason.SessionExpired && isOurs)
                 {
                     session.Forget(options.Session);
@@ -120,8 +135,12 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
         catch (Exception bug)
 #pragma warning restore CA1031
         {
-            write.TryFail(new UnknownOutcomeException(
-                $"Passing the command on ended in the middle. {bug.Message}", NameOf(options)));
+            write.TryFail(
+                new UnknownOutcomeException(
+                    $"Passing the command on ended in the middle. {bug.Message}",
+                    NameOf(options)
+                )
+            );
         }
         finally
         {
@@ -157,7 +176,8 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
         Func<TimeSpan, Task<WriteResult>> own,
         TimeSpan timeout,
         byte hops,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         Instant deadline = clock.Now + timeout;
         var fate = new WriteFate($"Nobody was known to lead {group.Id}.");
@@ -194,8 +214,12 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
 
     // The pause ends early on a leader change, which is what most retries are waiting for.
     private async Task PauseAsync(
-        GroupActor group, WriteAttempt attempt, Instant deadline, CancellationToken reign,
-        CancellationToken cancellation)
+        GroupActor group,
+        WriteAttempt attempt,
+        Instant deadline,
+        CancellationToken reign,
+        CancellationToken cancellation
+    )
     {
         DoubtLeader(group, attempt);
         TimeSpan pause = attempt.RetryAfter > Pause ? attempt.RetryAfter : Pause;
@@ -222,7 +246,8 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
         Func<TimeSpan, Task<WriteResult>> own,
         Instant deadline,
         byte hops,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         TimeSpan left = WaitTime.Clamp(deadline - clock.Now);
         CancellationToken reign = group.Reign;
@@ -231,12 +256,17 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
             bool isQuestion = method is CallMethod.ListMembers or CallMethod.PlanMembers;
             return isQuestion
                 ? await QuestionAsync(leader)
-                : await WriteAttempt.OfAsync(leader.ToString(), endpoint.CallAsync(leader, method, group.Id, body, left, checked((byte)(hops + 1)), cancellation));
+                : await WriteAttempt.OfAsync(
+                    leader.ToString(),
+                    endpoint.CallAsync(leader, method, group.Id, body, left, checked((byte)(hops + 1)), cancellation)
+                );
         }
 
         if (group.View.Role != Role.Leader)
         {
-            return WriteAttempt.Refused(new RejectedException(RejectReason.NoLeader, $"{self} knows of nobody that leads {group.Id}."));
+            return WriteAttempt.Refused(
+                new RejectedException(RejectReason.NoLeader, $"{self} knows of nobody that leads {group.Id}.")
+            );
         }
 
         try
@@ -255,7 +285,9 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
             try
             {
                 WriteAttempt answer = await WriteAttempt.OfAsync(
-                    asked.ToString(), endpoint.CallAsync(asked, method, group.Id, body, left, checked((byte)(hops + 1)), either.Token));
+                    asked.ToString(),
+                    endpoint.CallAsync(asked, method, group.Id, body, left, checked((byte)(hops + 1)), either.Token)
+                );
                 return answer.MayBeDone ? WriteAttempt.NotSent(answer.Text) : answer;
             }
             catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -281,17 +313,36 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
 
     /// <summary>Opens a session with a group through its leader.</summary>
     /// <returns>The session ID, or null if that leader didn't open one.</returns>
-    private async Task<ulong?> OpenSessionAsync(GroupActor group, NodeId leader, Instant deadline, CancellationToken reign)
+    private async Task<ulong?> OpenSessionAsync(
+        GroupActor group,
+        NodeId leader,
+        Instant deadline,
+        CancellationToken reign
+    )
     {
         byte[] lifetime = BitConverter.GetBytes(SessionLifetime.Ticks);
-        WriteAttempt attempt = await SendAsync(Planted.ForwardedToFirstGroup ? GroupRegistry.First : group.Id, leader, new WriteCall(WriteForm.OpenSession, default, lifetime), hops: 0, deadline, reign);
+        WriteAttempt attempt = await SendAsync(
+            Planted.ForwardedToFirstGroup ? GroupRegistry.First : group.Id,
+            leader,
+            new WriteCall(WriteForm.OpenSession, default, lifetime),
+            hops: 0,
+            deadline,
+            reign
+        );
         DoubtLeader(group, attempt);
         return attempt.Result?.Index.Value;
     }
 
     // A deposed leader that is cut off holds a write until its deadline. So cancel the call as soon as we learn of a
     // new leader, and retry there.
-    private async ValueTask<WriteAttempt> SendAsync(GroupId group, NodeId leader, WriteCall call, byte hops, Instant deadline, CancellationToken reign)
+    private async ValueTask<WriteAttempt> SendAsync(
+        GroupId group,
+        NodeId leader,
+        WriteCall call,
+        byte hops,
+        Instant deadline,
+        CancellationToken reign
+    )
     {
         TimeSpan left = deadline - clock.Now;
         if (left <= TimeSpan.Zero)
@@ -302,7 +353,17 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
         try
         {
             return await WriteAttempt.OfAsync(
-                leader.ToString(), endpoint.CallAsync(leader, CallMethod.Write, group, call.Encode(), WaitTime.Clamp(left), checked((byte)(hops + 1)), reign));
+                leader.ToString(),
+                endpoint.CallAsync(
+                    leader,
+                    CallMethod.Write,
+                    group,
+                    call.Encode(),
+                    WaitTime.Clamp(left),
+                    checked((byte)(hops + 1)),
+                    reign
+                )
+            );
         }
         catch (OperationCanceledException)
         {

@@ -48,24 +48,37 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
     /// <exception cref="RejectedException">The request had no effect.</exception>
     /// <exception cref="UnknownOutcomeException">The request may have taken effect.</exception>
     internal ValueTask<WriteResult> RequestAsync(
-        GroupActor group, ushort method, ReadOnlyMemory<byte> body, TimeSpan timeout, byte hops, CancellationToken cancellation)
+        GroupActor group,
+        ushort method,
+        ReadOnlyMemory<byte> body,
+        TimeSpan timeout,
+        byte hops,
+        CancellationToken cancellation
+    )
     {
-        MembersRequest? request = method == CallMethod.ListMembers ? null
-            : MembersRequest.TryRead(body.Span)
-                ?? throw new RejectedException(RejectReason.Malformed, "The body is not a change of members that this version knows.");
+        MembersRequest? request =
+            method == CallMethod.ListMembers
+                ? null
+                : MembersRequest.TryRead(body.Span)
+                    ?? throw new RejectedException(
+                        RejectReason.Malformed,
+                        "The body is not a change of members that this version knows."
+                    );
         return forwarder.CallLeaderAsync(
             group,
             method,
             body,
-            left => method switch
-            {
-                CallMethod.ListMembers => ListAsync(group),
-                CallMethod.PlanMembers => PlanAsync(group, request!),
-                _ => ChangeAsync(group, request!, left),
-            },
+            left =>
+                method switch
+                {
+                    CallMethod.ListMembers => ListAsync(group),
+                    CallMethod.PlanMembers => PlanAsync(group, request!),
+                    _ => ChangeAsync(group, request!, left),
+                },
             timeout > TimeSpan.Zero ? timeout : DefaultTimeout,
             hops,
-            cancellation);
+            cancellation
+        );
     }
 
     /// <summary>Transfers leadership.</summary>
@@ -77,7 +90,13 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
     /// <returns>A <see cref="TransferReply"/>.</returns>
     /// <exception cref="RejectedException">The transfer was not started.</exception>
     /// <exception cref="UnknownOutcomeException">The transfer may have been started.</exception>
-    internal ValueTask<WriteResult> TransferAsync(GroupActor group, TransferCall call, TimeSpan timeout, byte hops, CancellationToken cancellation) =>
+    internal ValueTask<WriteResult> TransferAsync(
+        GroupActor group,
+        TransferCall call,
+        TimeSpan timeout,
+        byte hops,
+        CancellationToken cancellation
+    ) =>
         forwarder.CallLeaderAsync(
             group,
             CallMethod.Transfer,
@@ -85,11 +104,15 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
             left => TransferAsync(group, call.Target, left),
             timeout > TimeSpan.Zero ? timeout : DefaultTimeout,
             hops,
-            cancellation);
+            cancellation
+        );
 
     // Finish slightly before the caller's deadline, so that the caller receives the outcome.
     private static async Task<WriteResult> TransferAsync(GroupActor group, NodeId? target, TimeSpan left) =>
-        new(LogIndex.Zero, TransferReply.Encode(await group.TransferAsync(target, WaitTime.Clamp(left * TransferShare))));
+        new(
+            LogIndex.Zero,
+            TransferReply.Encode(await group.TransferAsync(target, WaitTime.Clamp(left * TransferShare)))
+        );
 
     private static async Task<WriteResult> ListAsync(GroupActor group)
     {
@@ -128,7 +151,12 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
             await HandOverAsync(group, plan, successor, deadline - clock.Now);
         }
 
-        NodeId[] removed = [.. request.Change.Edits.Where(static edit => edit.Verb == MembershipVerb.Remove).Select(static edit => edit.Node)];
+        NodeId[] removed =
+        [
+            .. request
+                .Change.Edits.Where(static edit => edit.Verb == MembershipVerb.Remove)
+                .Select(static edit => edit.Node),
+        ];
         lock (_leaving)
         {
             _leaving.AddRange(removed);
@@ -139,12 +167,16 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         try
         {
             // The plan's request names the configuration that was validated, so an intervening change makes it fail.
-            index = await DoAsync(group, plan.Request).WaitAsync(WaitTime.Clamp(deadline - clock.Now), clock.Time, CancellationToken.None);
+            index = await DoAsync(group, plan.Request)
+                .WaitAsync(WaitTime.Clamp(deadline - clock.Now), clock.Time, CancellationToken.None);
             told = await NotifyRemovedAsync(group, removed, request.StopRemoved, index, deadline - clock.Now);
         }
         catch (TimeoutException)
         {
-            throw new UnknownOutcomeException($"The change \"{request.Change}\" was begun and wasn't done within {left.TotalSeconds:0.#} s; it may yet be.", default);
+            throw new UnknownOutcomeException(
+                $"The change \"{request.Change}\" was begun and wasn't done within {left.TotalSeconds:0.#} s; it may yet be.",
+                default
+            );
         }
         finally
         {
@@ -160,7 +192,8 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
 
     // A wait with a timeout completes wherever its task does. This wrapper's task completes on our context, not on the
     // thread that completes the source.
-    private static async Task<LogIndex> DoAsync(GroupActor group, MembersRequest request) => await group.ChangeMembersAsync(request);
+    private static async Task<LogIndex> DoAsync(GroupActor group, MembersRequest request) =>
+        await group.ChangeMembersAsync(request);
 
     // Otherwise the old leader would serve until the change commits and then leave the others to an election. So
     // transfer leadership first, and let the new leader make the change.
@@ -169,7 +202,10 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         TransferResult result;
         try
         {
-            result = await group.TransferAsync(successor, left < group.ElectionTimeout * 2 ? WaitTime.Clamp(left) : group.ElectionTimeout * 2);
+            result = await group.TransferAsync(
+                successor,
+                left < group.ElectionTimeout * 2 ? WaitTime.Clamp(left) : group.ElectionTimeout * 2
+            );
         }
         catch (RejectedException refused) when (refused.Reason == RejectReason.Malformed)
         {
@@ -180,12 +216,21 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
                 return;
             }
 
-            throw new MembershipRefusedException(MembershipRefusal.TransferInProgress, $"{refused.Message} Nothing was changed.", plan.Now.Index, group.View.Leader);
+            throw new MembershipRefusedException(
+                MembershipRefusal.TransferInProgress,
+                $"{refused.Message} Nothing was changed.",
+                plan.Now.Index,
+                group.View.Leader
+            );
         }
 
         if (result.Outcome is TransferOutcome.Succeeded or TransferOutcome.AnotherLeads)
         {
-            throw new RejectedException(RejectReason.NotLeader, $"Leadership was handed over; {group.View.Leader} makes the change.", group.View.Leader);
+            throw new RejectedException(
+                RejectReason.NotLeader,
+                $"Leadership was handed over; {group.View.Leader} makes the change.",
+                group.View.Leader
+            );
         }
 
         if (!plan.Request.Force || group.View.Role != Role.Leader)
@@ -194,13 +239,20 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
                 MembershipRefusal.HandoverFailed,
                 $"The change \"{plan.Request.Change}\" takes the leader's vote, and leadership couldn't be handed to {successor} first ({result}); nothing was changed.",
                 plan.Now.Index,
-                group.View.Leader);
+                group.View.Leader
+            );
         }
     }
 
     // Notify all nodes in parallel and use only part of the remaining time: the change is committed, and the caller
     // must receive that result.
-    private async Task<byte[]> NotifyRemovedAsync(GroupActor group, NodeId[] removed, bool shallStop, LogIndex index, TimeSpan left)
+    private async Task<byte[]> NotifyRemovedAsync(
+        GroupActor group,
+        NodeId[] removed,
+        bool shallStop,
+        LogIndex index,
+        TimeSpan left
+    )
     {
         TimeSpan patience = left / 2 < NotifyTimeout ? left / 2 : NotifyTimeout;
         if (removed.Length == 0 || patience <= TimeSpan.Zero)
@@ -220,8 +272,14 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
             return [];
         }
 
-        var call = new RemovedCall(index, shallStop, [.. info.Addresses.Where(row => info.Membership.Contains(row.Node))]);
-        bool[] areTold = await ContextTasks.WhenAllAsync(removed.Select(node => TryNotifyAsync(group.Id, node, call, patience)));
+        var call = new RemovedCall(
+            index,
+            shallStop,
+            [.. info.Addresses.Where(row => info.Membership.Contains(row.Node))]
+        );
+        bool[] areTold = await ContextTasks.WhenAllAsync(
+            removed.Select(node => TryNotifyAsync(group.Id, node, call, patience))
+        );
         NodeId[] told = [.. removed.Where((_, i) => areTold[i])];
         byte[] answer = new byte[told.Length * sizeof(ulong)];
         for (int i = 0; i < told.Length; i++)
@@ -236,7 +294,15 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
     {
         try
         {
-            CallReply reply = await endpoint.CallAsync(node, CallMethod.Removed, group, call.Encode(), patience, hops: 0, CancellationToken.None);
+            CallReply reply = await endpoint.CallAsync(
+                node,
+                CallMethod.Removed,
+                group,
+                call.Encode(),
+                patience,
+                hops: 0,
+                CancellationToken.None
+            );
             return reply.Status == ReplyStatus.Done;
         }
         catch (CallException)
@@ -252,9 +318,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         {
             await AnnounceAsync(group, node, address: "", DefaultTimeout);
         }
-        catch (GraftException)
-        {
-        }
+        catch (GraftException) { }
     }
 
     // A deposed leader may not learn the outcome for a long time. Announcing is idempotent, so cancel and let the next
@@ -267,11 +331,19 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         try
         {
             await group.WriteAsync(
-                WriteForm.Announce, AddressBook.Encode(node, address), new WriteOptions { Timeout = WaitTime.Clamp(left), IsLocalOnly = true }, leadership);
+                WriteForm.Announce,
+                AddressBook.Encode(node, address),
+                new WriteOptions { Timeout = WaitTime.Clamp(left), IsLocalOnly = true },
+                leadership
+            );
         }
         catch (OperationCanceledException)
         {
-            throw new RejectedException(RejectReason.NotLeader, $"The leader of {group.Id} was deposed before the change was begun.", group.View.Leader);
+            throw new RejectedException(
+                RejectReason.NotLeader,
+                $"The leader of {group.Id} was deposed before the change was begun.",
+                group.View.Leader
+            );
         }
     }
 }

@@ -29,12 +29,23 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     private ulong _announcedEpoch;
     private CallService? _calls;
 
-    internal NodeNetwork(NodeRuntime runtime, EndpointOptions options, INetwork network, SeededRandom random, Action<Exception> faulted, INodeGuard? guard = null)
+    internal NodeNetwork(
+        NodeRuntime runtime,
+        EndpointOptions options,
+        INetwork network,
+        SeededRandom random,
+        Action<Exception> faulted,
+        INodeGuard? guard = null
+    )
     {
         (_runtime, _options, _faulted, _guard, _start) = (runtime, options, faulted, guard, runtime.StartNumber);
         _endpoint = new Endpoint(options, network, runtime.Clock.Time, random, this) { FindAddress = AddressOf };
         _downloads = new SnapshotDownloads(
-            runtime, new SnapshotFetcher(options, network, runtime.Clock.Time, this), new SnapshotSearch(_endpoint, options.Node, runtime.Clock), AddressOf);
+            runtime,
+            new SnapshotFetcher(options, network, runtime.Clock.Time, this),
+            new SnapshotSearch(_endpoint, options.Node, runtime.Clock),
+            AddressOf
+        );
         _firstHellos = new StartupHandshakeGate((group, message) => LinkTo(message.To).Send(group, message, default));
         _conflicts = new AddressConflicts(runtime.Clock.Time);
         runtime.EpochRisen = OnEpochRisen;
@@ -87,7 +98,12 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     private SortedSet<NodeId> FindVoters()
     {
         SortedSet<NodeId> voters = [];
-        foreach (GroupView view in _runtime.AllGroups().Select(static group => group.View).Where(view => view.Removed is null && view.Membership.Contains(_options.Node)))
+        foreach (
+            GroupView view in _runtime
+                .AllGroups()
+                .Select(static group => group.View)
+                .Where(view => view.Removed is null && view.Membership.Contains(_options.Node))
+        )
         {
             foreach (Member member in view.Membership.Members)
             {
@@ -153,8 +169,14 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     /// Closes the links to nodes that share no group with this one. Replying to their last message creates a link, and
     /// another node may have their address by now.
     /// </summary>
-    internal void DropNonMembers() => _endpoint.EndLinks(
-        node => Array.Exists(_runtime.AllGroups(), group => group.View.Removed is null && group.View.Membership.Contains(node)), _options.SilenceMax);
+    internal void DropNonMembers() =>
+        _endpoint.EndLinks(
+            node =>
+                Array.Exists(_runtime.AllGroups(), group =>
+                    group.View.Removed is null && group.View.Membership.Contains(node)
+                ),
+            _options.SilenceMax
+        );
 
     public NodeAddress? AddressOf(NodeId node) => _addresses.Find(node);
 
@@ -184,13 +206,17 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         return isSent;
     }
 
-    void IPeers.FetchSnapshot(GroupActor group, Snapshot snapshot, NodeId from) => _downloads.FetchOffered(group, snapshot, from);
+    void IPeers.FetchSnapshot(GroupActor group, Snapshot snapshot, NodeId from) =>
+        _downloads.FetchOffered(group, snapshot, from);
 
     void IPeers.FetchState(GroupActor group, IReadOnlyList<NodeId> holders, LogIndex beyond) =>
         _runtime.Scheduler.Start(() => _ = _downloads.FetchStateAsync(group, holders, beyond));
 
-    void IPeers.QueryApplied(GroupId group, IReadOnlyList<NodeId> nodes, Action<IReadOnlyList<(NodeId Node, LogIndex Applied)>> told) =>
-        _runtime.Scheduler.Start(() => _ = QueryAppliedAsync(group, nodes, told));
+    void IPeers.QueryApplied(
+        GroupId group,
+        IReadOnlyList<NodeId> nodes,
+        Action<IReadOnlyList<(NodeId Node, LogIndex Applied)>> told
+    ) => _runtime.Scheduler.Start(() => _ = QueryAppliedAsync(group, nodes, told));
 
     void IPeers.ReconnectNow(NodeId node) => _endpoint.FindPeer(node)?.TryAtOnce();
 
@@ -212,7 +238,8 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
 
     LinkStatus? IPeers.LinkOf(NodeId node) => _endpoint.FindPeer(node)?.Status;
 
-    Incarnation IPeers.IncarnationOf(NodeId node) => _endpoint.TryGetHeard(node, out long _, out Incarnation life) ? life : Incarnation.Unknown;
+    Incarnation IPeers.IncarnationOf(NodeId node) =>
+        _endpoint.TryGetHeard(node, out long _, out Incarnation life) ? life : Incarnation.Unknown;
 
     void IPeers.AbandonSnapshot(GroupId group, EntryId last) => _downloads.Abandon(group, last);
 
@@ -227,8 +254,13 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     HelloRefusal? IHelloPolicy.Judge(Hello hello, IReadOnlyList<string> peerNames) =>
         _guard?.Judge(hello) is { } refusal ? refusal
         : hello.Kind != ConnectionKind.Call && hello.Cluster != Cluster
-            ? new HelloRefusal(RefusalCode.OtherCluster, hello.Cluster.Value, Cluster.Value, $"Only members connect as peers; this node belongs to {Cluster}.")
-            : ValidateEpoch(hello);
+            ? new HelloRefusal(
+                RefusalCode.OtherCluster,
+                hello.Cluster.Value,
+                Cluster.Value,
+                $"Only members connect as peers; this node belongs to {Cluster}."
+            )
+        : ValidateEpoch(hello);
 
     // Every survivor named in a recovery was moved to the new epoch before its start, and reports that epoch. Other
     // nodes must be refused: a pre-recovery majority that saw a group's new term would respond with a higher one.
@@ -247,7 +279,8 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
                 hello.Epoch.Value,
                 held.Value,
                 $"Cluster {Cluster} was recovered from a lost quorum: you are of epoch {hello.Epoch}, this node of {held}. Wipe your data directory and join anew; "
-                + "or, if you were named at the recovery, have your directory follow it first.");
+                    + "or, if you were named at the recovery, have your directory follow it first."
+            );
         }
 
         if (hello.Kind == ConnectionKind.Peer)
@@ -272,8 +305,11 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         }
     }
 
-    private bool IsExcluded(GroupActor group, NodeId node) => !_earlier.IsEmpty && _earlier.TryGetValue(node, out Epoch said)
-        && group.Epoch.Excludes(said) && !group.View.Membership.Contains(node);
+    private bool IsExcluded(GroupActor group, NodeId node) =>
+        !_earlier.IsEmpty
+        && _earlier.TryGetValue(node, out Epoch said)
+        && group.Epoch.Excludes(said)
+        && !group.View.Membership.Contains(node);
 
     void IEndpointHost.PeerRefused(NodeId node, HelloRefusal refusal)
     {
@@ -289,7 +325,6 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
             _runtime.Supersede(new OutdatedDirectoryException(node, refusal.Text));
             return;
         }
-
 
         // Of two epochs with the same number, neither is later: the two recoveries run side by side until an operator
         // wipes one. Also, a node that was only just added to a recovered group has yet to learn the epoch over the
@@ -348,9 +383,11 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         _runtime.ReportUnreachable(node);
     }
 
-    void IEndpointHost.PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised) => RecordAdvertised(node, advertised);
+    void IEndpointHost.PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised) =>
+        RecordAdvertised(node, advertised);
 
-    ValueTask<CallReply> IEndpointHost.ServeAsync(CallRequest request, CancellationToken cancellation) => _calls!.ServeAsync(request, cancellation);
+    ValueTask<CallReply> IEndpointHost.ServeAsync(CallRequest request, CancellationToken cancellation) =>
+        _calls!.ServeAsync(request, cancellation);
 
     ISnapshotSource? IEndpointHost.FindSnapshot(GroupId group, EntryId last, NodeId asker)
     {
@@ -364,7 +401,9 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         LogPin pin = _runtime.Pin(group, last.Index);
         try
         {
-            var source = new StoredSnapshotSource(_runtime.Snapshots.Open(group, last), pin, () => _runtime.Find(group)?.SnapshotBroken());
+            var source = new StoredSnapshotSource(_runtime.Snapshots.Open(group, last), pin, () =>
+                _runtime.Find(group)?.SnapshotBroken()
+            );
             _runtime.Events?.SnapshotSent(group, last, asker);
             return source;
         }
@@ -440,20 +479,36 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         }
     }
 
-    private async Task QueryAppliedAsync(GroupId group, IReadOnlyList<NodeId> nodes, Action<IReadOnlyList<(NodeId Node, LogIndex Applied)>> told)
+    private async Task QueryAppliedAsync(
+        GroupId group,
+        IReadOnlyList<NodeId> nodes,
+        Action<IReadOnlyList<(NodeId Node, LogIndex Applied)>> told
+    )
     {
-        (NodeId Node, LogIndex Applied)?[] answers = await ContextTasks.WhenAllAsync(nodes.Select(async node =>
-        {
-            try
+        (NodeId Node, LogIndex Applied)?[] answers = await ContextTasks.WhenAllAsync(
+            nodes.Select(async node =>
             {
-                CallReply reply = await _endpoint.CallAsync(node, CallMethod.Describe, group, default, QueryTimeout, hops: 0, CancellationToken.None);
-                return reply.Status == ReplyStatus.Done && GroupInfo.TryRead(reply.Body.Span) is { } info ? (node, info.Applied) : ((NodeId, LogIndex)?)null;
-            }
-            catch (CallException)
-            {
-                return null;
-            }
-        }));
+                try
+                {
+                    CallReply reply = await _endpoint.CallAsync(
+                        node,
+                        CallMethod.Describe,
+                        group,
+                        default,
+                        QueryTimeout,
+                        hops: 0,
+                        CancellationToken.None
+                    );
+                    return reply.Status == ReplyStatus.Done && GroupInfo.TryRead(reply.Body.Span) is { } info
+                        ? (node, info.Applied)
+                        : ((NodeId, LogIndex)?)null;
+                }
+                catch (CallException)
+                {
+                    return null;
+                }
+            })
+        );
         told([.. answers.OfType<(NodeId, LogIndex)>()]);
     }
 }

@@ -33,7 +33,9 @@ internal sealed class PeerAddresses
             bool isLogged = _logged.TryGetValue(node, out NodeAddress logged);
             bool hasSaid = _advertised.TryGetValue(node, out NodeAddress said);
             bool isMissed = isLogged && hasSaid && _missed.GetValueOrDefault(node) == said.ToString();
-            return hasSaid && !isMissed ? said : isLogged ? logged : null;
+            return hasSaid && !isMissed ? said
+                : isLogged ? logged
+                : null;
         }
     }
 

@@ -22,7 +22,8 @@ internal sealed class SnapshotDownload : ISnapshotSink, IDisposable
     private bool _isEnded;
     private bool _isReported;
 
-    internal SnapshotDownload(GroupActor group, Snapshot snapshot, SnapshotStore store) => (_group, _snapshot, _store) = (group, snapshot, store);
+    internal SnapshotDownload(GroupActor group, Snapshot snapshot, SnapshotStore store) =>
+        (_group, _snapshot, _store) = (group, snapshot, store);
 
     internal EntryId Last => _snapshot.Last;
 
@@ -57,11 +58,18 @@ internal sealed class SnapshotDownload : ISnapshotSink, IDisposable
     /// <param name="address">Returns a node's address, if known.</param>
     /// <param name="time">The clock.</param>
     internal async Task RunAsync(
-        SnapshotFetcher fetcher, SnapshotSearch? search, NodeId leader, Func<NodeId, NodeAddress?> address, TimeProvider time)
+        SnapshotFetcher fetcher,
+        SnapshotSearch? search,
+        NodeId leader,
+        Func<NodeId, NodeAddress?> address,
+        TimeProvider time
+    )
     {
         try
         {
-            IReadOnlyList<NodeId> holders = search is null ? [leader] : await search.FindAsync(_group.Id, _snapshot, leader, _abandoned.Token);
+            IReadOnlyList<NodeId> holders = search is null
+                ? [leader]
+                : await search.FindAsync(_group.Id, _snapshot, leader, _abandoned.Token);
             if (holders.Count == 0)
             {
                 // The leader's new offer cancels this download. If that offer is lost, the leader repeats it and finds
@@ -112,7 +120,12 @@ internal sealed class SnapshotDownload : ISnapshotSink, IDisposable
     }
 
     // Any holder can resume where it or another holder left off. If a holder delivers nothing, move on to the next.
-    private async Task<bool> IsFetchedAsync(SnapshotFetcher fetcher, IReadOnlyList<NodeId> holders, Func<NodeId, NodeAddress?> address, TimeProvider time)
+    private async Task<bool> IsFetchedAsync(
+        SnapshotFetcher fetcher,
+        IReadOnlyList<NodeId> holders,
+        Func<NodeId, NodeAddress?> address,
+        TimeProvider time
+    )
     {
         int failures = 0;
         while (failures < holders.Count * AttemptsMax)
@@ -128,7 +141,8 @@ internal sealed class SnapshotDownload : ISnapshotSink, IDisposable
 
                 // Count a file that is rejected after a complete transfer as a failure, so that it isn't fetched
                 // endlessly.
-                bool isGoingOn = fetch is { Outcome: SnapshotFetchOutcome.Lost or SnapshotFetchOutcome.Stalled, ReceivedBytes: > 0 };
+                bool isGoingOn =
+                    fetch is { Outcome: SnapshotFetchOutcome.Lost or SnapshotFetchOutcome.Stalled, ReceivedBytes: > 0 };
                 failures += isGoingOn ? 0 : 1;
             }
             else

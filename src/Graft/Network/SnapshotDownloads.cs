@@ -15,7 +15,12 @@ namespace Graft;
 /// <param name="fetcher">Transfers the bytes.</param>
 /// <param name="search">Finds the nodes that hold a snapshot.</param>
 /// <param name="address">Returns a node's address, if known.</param>
-internal sealed class SnapshotDownloads(NodeRuntime runtime, SnapshotFetcher fetcher, SnapshotSearch search, Func<NodeId, NodeAddress?> address)
+internal sealed class SnapshotDownloads(
+    NodeRuntime runtime,
+    SnapshotFetcher fetcher,
+    SnapshotSearch search,
+    Func<NodeId, NodeAddress?> address
+)
 {
     // Taking a snapshot takes at least this long.
     private static readonly TimeSpan StatePause = TimeSpan.FromMilliseconds(500);
@@ -26,7 +31,8 @@ internal sealed class SnapshotDownloads(NodeRuntime runtime, SnapshotFetcher fet
     /// <summary>
     /// Fetches a snapshot that a leader offers. The core requests one at a time, and has abandoned any earlier one.
     /// </summary>
-    internal void FetchOffered(GroupActor group, Snapshot snapshot, NodeId from) => _ = TryBegin(group, snapshot, from, isOffered: true, out _);
+    internal void FetchOffered(GroupActor group, Snapshot snapshot, NodeId from) =>
+        _ = TryBegin(group, snapshot, from, isOffered: true, out _);
 
     /// <summary>Fetches another member's state, retrying until the group has a correct one.</summary>
     internal async Task FetchStateAsync(GroupActor group, IReadOnlyList<NodeId> holders, LogIndex beyond)
@@ -35,7 +41,7 @@ internal sealed class SnapshotDownloads(NodeRuntime runtime, SnapshotFetcher fet
         {
             // Ask one holder at a time, and stay with it while it takes its snapshot. Otherwise every holder would take
             // one.
-            for (int failures = 0; await group.LacksStateAsync();)
+            for (int failures = 0; await group.LacksStateAsync(); )
             {
                 NodeId holder = holders[failures % holders.Count];
                 if (await search.RenewAsync(group.Id, holder, beyond) is not { } place)
@@ -69,7 +75,11 @@ internal sealed class SnapshotDownloads(NodeRuntime runtime, SnapshotFetcher fet
     {
         lock (_gate)
         {
-            if (_running.TryGetValue(group, out (SnapshotDownload Download, bool IsOffered, Task Running) running) && running.IsOffered && running.Download.Last == last)
+            if (
+                _running.TryGetValue(group, out (SnapshotDownload Download, bool IsOffered, Task Running) running)
+                && running.IsOffered
+                && running.Download.Last == last
+            )
             {
                 running.Download.Abandon();
             }
@@ -100,7 +110,9 @@ internal sealed class SnapshotDownloads(NodeRuntime runtime, SnapshotFetcher fet
     {
         lock (_gate)
         {
-            bool isBusy = _running.TryGetValue(group.Id, out (SnapshotDownload Download, bool IsOffered, Task Running) earlier) && !earlier.Running.IsCompleted;
+            bool isBusy =
+                _running.TryGetValue(group.Id, out (SnapshotDownload Download, bool IsOffered, Task Running) earlier)
+                && !earlier.Running.IsCompleted;
             if (isBusy && !isOffered && earlier.IsOffered && !Planted.OfferedDownloadDisplaced)
             {
                 running = earlier.Running;
@@ -115,7 +127,9 @@ internal sealed class SnapshotDownloads(NodeRuntime runtime, SnapshotFetcher fet
             }
 
             var download = new SnapshotDownload(group, snapshot, runtime.Snapshots);
-            runtime.Scheduler.Start(() => _running[group.Id] = (download, isOffered, FetchAsync(before, download, from, isOffered)));
+            runtime.Scheduler.Start(() =>
+                _running[group.Id] = (download, isOffered, FetchAsync(before, download, from, isOffered))
+            );
             running = _running[group.Id].Running;
             return true;
         }

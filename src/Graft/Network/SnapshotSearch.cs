@@ -43,24 +43,45 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
     /// <returns>
     /// The nodes to fetch from, with the leader last. Empty if the leader is about to offer a different snapshot.
     /// </returns>
-    internal async Task<IReadOnlyList<NodeId>> FindAsync(GroupId group, Snapshot offered, NodeId leader, CancellationToken cancellation)
+    internal async Task<IReadOnlyList<NodeId>> FindAsync(
+        GroupId group,
+        Snapshot offered,
+        NodeId leader,
+        CancellationToken cancellation
+    )
     {
         // Node IDs are random, so this order spreads several lagging nodes over different holders.
-        NodeId[] others = [.. offered.Membership.Members.ToArray()
-            .Where(member => !member.IsWitness && member.Id != self && member.Id != leader && !IsDistrusted(group, member.Id))
-            .Select(static member => member.Id).OrderBy(id => id.Value ^ self.Value)];
+        NodeId[] others =
+        [
+            .. offered
+                .Membership.Members.ToArray()
+                .Where(member =>
+                    !member.IsWitness && member.Id != self && member.Id != leader && !IsDistrusted(group, member.Id)
+                )
+                .Select(static member => member.Id)
+                .OrderBy(id => id.Value ^ self.Value),
+        ];
         byte[] question = new SnapshotPlace(offered.Last, offered.Bytes).Encode();
-        SnapshotPlace?[] held = await ContextTasks.WhenAllAsync(others.Append(leader).Select(node => QueryAsync(CallMethod.FindSnapshot, node, group, question, cancellation)));
+        SnapshotPlace?[] held = await ContextTasks.WhenAllAsync(
+            others
+                .Append(leader)
+                .Select(node => QueryAsync(CallMethod.FindSnapshot, node, group, question, cancellation))
+        );
         NodeId[] holders = [.. others.Where((_, i) => held[i]?.Last == offered.Last)];
         if (holders.Length > 0)
         {
             return [.. holders, leader];
         }
 
-        SnapshotPlace newest = held[..^1].Select(static place => place ?? default).Append(default).MaxBy(static place => place.Last.Index);
+        SnapshotPlace newest = held[..^1]
+            .Select(static place => place ?? default)
+            .Append(default)
+            .MaxBy(static place => place.Last.Index);
         SnapshotPlace? own = held[^1];
-        bool isAnother = newest.Last.Index > offered.Last.Index ? await IsOfferedAsync(newest)
-            : own is { } other && other.Last != offered.Last && await IsOfferedAsync(default);
+        bool isAnother =
+            newest.Last.Index > offered.Last.Index
+                ? await IsOfferedAsync(newest)
+                : own is { } other && other.Last != offered.Last && await IsOfferedAsync(default);
         return isAnother ? [] : [leader];
 
         // In the second case, the holder of the offered snapshot has gone, and the leader offers its own again.
@@ -71,15 +92,36 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
     /// <summary>Requests a snapshot that ends after the given entry from a member.</summary>
     /// <returns>The member's newest snapshot, zeros while it is taking one, or null if it doesn't respond.</returns>
     internal Task<SnapshotPlace?> RenewAsync(GroupId group, NodeId node, LogIndex beyond) =>
-        QueryAsync(CallMethod.RenewSnapshot, node, group, new SnapshotPlace(new EntryId(Term.Zero, beyond), 0).Encode(), CancellationToken.None);
+        QueryAsync(
+            CallMethod.RenewSnapshot,
+            node,
+            group,
+            new SnapshotPlace(new EntryId(Term.Zero, beyond), 0).Encode(),
+            CancellationToken.None
+        );
 
-    private bool IsDistrusted(GroupId group, NodeId node) => _distrusted.TryGetValue((group, node), out Instant until) && clock.Now < until;
+    private bool IsDistrusted(GroupId group, NodeId node) =>
+        _distrusted.TryGetValue((group, node), out Instant until) && clock.Now < until;
 
-    private async Task<SnapshotPlace?> QueryAsync(ushort method, NodeId node, GroupId group, byte[] question, CancellationToken cancellation) =>
+    private async Task<SnapshotPlace?> QueryAsync(
+        ushort method,
+        NodeId node,
+        GroupId group,
+        byte[] question,
+        CancellationToken cancellation
+    ) =>
         await CallAsync(node, method, group, question, cancellation) is { } answer
-            && SnapshotPlace.TryRead(answer.Span, out SnapshotPlace place) ? place : null;
+        && SnapshotPlace.TryRead(answer.Span, out SnapshotPlace place)
+            ? place
+            : null;
 
-    private async Task<ReadOnlyMemory<byte>?> CallAsync(NodeId node, ushort method, GroupId group, byte[] body, CancellationToken cancellation)
+    private async Task<ReadOnlyMemory<byte>?> CallAsync(
+        NodeId node,
+        ushort method,
+        GroupId group,
+        byte[] body,
+        CancellationToken cancellation
+    )
     {
         try
         {

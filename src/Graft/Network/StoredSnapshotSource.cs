@@ -12,7 +12,10 @@ internal sealed class StoredSnapshotSource(SnapshotReader reader, IDisposable pi
     public long TotalBytes => reader.FileBytes;
 
     // Position and length identify a snapshot within a cluster, and every unit of the file has its own checksum.
-    public uint Checksum => unchecked((uint)(reader.Snapshot.Last.Index.Value ^ (reader.Snapshot.Last.Term.Value << 16) ^ (ulong)reader.FileBytes));
+    public uint Checksum =>
+        unchecked(
+            (uint)(reader.Snapshot.Last.Index.Value ^ (reader.Snapshot.Last.Term.Value << 16) ^ (ulong)reader.FileBytes)
+        );
 
     public ValueTask<int> ReadAsync(long offset, Memory<byte> buffer, CancellationToken cancellation)
     {

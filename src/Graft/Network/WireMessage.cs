@@ -51,7 +51,12 @@ internal sealed class WireMessage : ReceivedMessage
             index = index.Next;
             ref readonly WireEntry entry = ref entries[i];
             var stored = new StoredEntry(
-                new EntryId(source.Message.EntriesTerm, index), (EntryKind)entry.Kind, entry.Payload, entry.Checksum, entry.IsHeaderOnly);
+                new EntryId(source.Message.EntriesTerm, index),
+                (EntryKind)entry.Kind,
+                entry.Payload,
+                entry.Checksum,
+                entry.IsHeaderOnly
+            );
             if (!stored.IsIntact || stored.Payload.Length > entryBytesMax)
             {
                 message.Release();

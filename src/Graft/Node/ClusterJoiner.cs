@@ -7,8 +7,13 @@ namespace Graft;
 /// member.
 /// </summary>
 internal sealed class ClusterJoiner(
-    NodeRuntime runtime, NodeAddresses addresses, GroupRequests requests, GroupJoins joins, RemovalSearch removals,
-    NodeOptions options)
+    NodeRuntime runtime,
+    NodeAddresses addresses,
+    GroupRequests requests,
+    GroupJoins joins,
+    RemovalSearch removals,
+    NodeOptions options
+)
 {
     // An earlier start may have created the directory without completing the bootstrap (the process died, or the port
     // was in use). It is completed now.
@@ -39,8 +44,10 @@ internal sealed class ClusterJoiner(
         if (own is not null && _isFounder)
         {
             await addresses.AnnounceAsync(own, cancellation);
-            await ContextTasks.WhenAllAsync(told.Where(static group => group != GraftNode.DefaultGroup)
-                .Select(group => requests.CreateAtBootstrapAsync(group, own, cancellation)));
+            await ContextTasks.WhenAllAsync(
+                told.Where(static group => group != GraftNode.DefaultGroup)
+                    .Select(group => requests.CreateAtBootstrapAsync(group, own, cancellation))
+            );
         }
         else if (own is not null && (options.Join.Count > 0 || options.Found))
         {
@@ -48,7 +55,8 @@ internal sealed class ClusterJoiner(
             Origin = isJoining ? NodeOrigin.Joined : NodeOrigin.Known;
             missing =
             [
-                .. told.Select(FindConfigured).OfType<GroupActor>()
+                .. told.Select(FindConfigured)
+                    .OfType<GroupActor>()
                     .Where(static group => group.View.Membership.Members.IsEmpty),
             ];
             if (isJoining)
@@ -74,7 +82,12 @@ internal sealed class ClusterJoiner(
 
     // Returns null if the cluster has since deleted the group, because the options may list it indefinitely.
     private GroupActor? FindConfigured(GroupId group) =>
-        runtime.FindOrCreate(group) ?? (runtime.IsDeleted(group) ? null
-            : throw new InvalidOperationException(
-                $"{group} is named in Groups and has no state machine on this node."));
+        runtime.FindOrCreate(group)
+        ?? (
+            runtime.IsDeleted(group)
+                ? null
+                : throw new InvalidOperationException(
+                    $"{group} is named in Groups and has no state machine on this node."
+                )
+        );
 }

@@ -42,7 +42,10 @@ public static class ClusterRecovery
     public static ImmutableArray<SurvivorState> Inspect(IDisk disk)
     {
         using WriteAheadLog log = Open(disk, out SnapshotStore snapshots, out NodeIdentity identity);
-        ImmutableArray<SurvivorState> states = [.. log.Recovery.Groups.Select(group => Survivor.Of(identity, group, snapshots).State)];
+        ImmutableArray<SurvivorState> states =
+        [
+            .. log.Recovery.Groups.Select(group => Survivor.Of(identity, group, snapshots).State),
+        ];
         log.Close();
         return states;
     }
@@ -73,7 +76,11 @@ public static class ClusterRecovery
     /// A group's newest snapshot belongs to another cluster or was written by a newer version. No group was recovered.
     /// </exception>
     /// <exception cref="DiskException">A file could not be opened. No group was recovered.</exception>
-    public static ImmutableArray<SurvivorState> Recover(IDisk disk, IReadOnlyCollection<SurvivorState> others, RecoveryOptions? options = null)
+    public static ImmutableArray<SurvivorState> Recover(
+        IDisk disk,
+        IReadOnlyCollection<SurvivorState> others,
+        RecoveryOptions? options = null
+    )
     {
         ArgumentNullException.ThrowIfNull(others);
         options ??= new RecoveryOptions();
@@ -93,16 +100,32 @@ public static class ClusterRecovery
         {
             SurvivorState state = own.State;
             SurvivorState[] mates = [.. named.Where(other => other.Group == state.Group)];
-            var term = new Term(mates.Select(static other => other.Term.Value).Append(state.Term.Value).Max() + TermJump);
+            var term = new Term(
+                mates.Select(static other => other.Term.Value).Append(state.Term.Value).Max() + TermJump
+            );
 
             // Exclude survivors that have more than this one: they may know their extra entries to be committed, and
             // would never drop them. They must be wiped.
-            Membership membership = Membership.Of(
-                [new Member(state.Node, MemberRole.Voter), .. mates.Where(state.IsAtLeastAsCompleteAs).Select(other => Joining(state.Membership.Find(other.Node)!.Value))])
+            Membership membership = Membership
+                .Of([
+                    new Member(state.Node, MemberRole.Voter),
+                    .. mates
+                        .Where(state.IsAtLeastAsCompleteAs)
+                        .Select(other => Joining(state.Membership.Find(other.Node)!.Value)),
+                ])
                 .In(epoch);
             var entry = new EntryId(term, own.End.Index.Next);
             own.AddTo(writes, entry, membership, forgetsLoss: true);
-            written.Add(state with { Epoch = epoch, Term = term, Last = entry, Membership = membership, WhyNot = null });
+            written.Add(
+                state with
+                {
+                    Epoch = epoch,
+                    Term = term,
+                    Last = entry,
+                    Membership = membership,
+                    WhyNot = null,
+                }
+            );
         }
 
         RemovalMarker.Delete(disk);
@@ -160,7 +183,9 @@ public static class ClusterRecovery
 
         if (written.Count == 0)
         {
-            throw new RecoveryRefusedException($"{identity.Node} has none of the groups that were recovered. Let it join as a new node.");
+            throw new RecoveryRefusedException(
+                $"{identity.Node} has none of the groups that were recovered. Let it join as a new node."
+            );
         }
 
         RemovalMarker.Delete(disk);
@@ -180,17 +205,30 @@ public static class ClusterRecovery
         identity = new NodeIdentity(cluster, node);
 
         // The directory has its own salt. This value is used only if it has none.
-        var log = WriteAheadLog.Open(disk, new LogOptions { Cluster = cluster, Node = node, Holder = "a recovery", Salt = 0, SegmentBytes = 16 << 20 });
+        var log = WriteAheadLog.Open(
+            disk,
+            new LogOptions
+            {
+                Cluster = cluster,
+                Node = node,
+                Holder = "a recovery",
+                Salt = 0,
+                SegmentBytes = 16 << 20,
+            }
+        );
         try
         {
-            while (!log.IsProven && log.Maintain())
-            {
-            }
+            while (!log.IsProven && log.Maintain()) { }
 
             snapshots = SnapshotStore.Open(disk, cluster, []);
-            return !log.IsProven ? throw new RecoveryRefusedException("The disk is full, so that the end of the log can't be made safe. Free some space first.")
-                : log.Recovery.Groups.IsEmpty ? throw new RecoveryRefusedException(
-                    $"There is no group in the log of {node}{(log.Recovery.MayLackGroups ? ", which is damaged" : "")}. Recover from another survivor.")
+            return !log.IsProven
+                    ? throw new RecoveryRefusedException(
+                        "The disk is full, so that the end of the log can't be made safe. Free some space first."
+                    )
+                : log.Recovery.Groups.IsEmpty
+                    ? throw new RecoveryRefusedException(
+                        $"There is no group in the log of {node}{(log.Recovery.MayLackGroups ? ", which is damaged" : "")}. Recover from another survivor."
+                    )
                 : log;
         }
         catch
@@ -204,20 +242,31 @@ public static class ClusterRecovery
     {
         if (options.Groups.Count > 0)
         {
-            return [.. options.Groups.Distinct().Select(id => Array.Find(all, own => own.State.Group == id)
-                ?? throw new RecoveryRefusedException($"{id} isn't in the log of {all[0].State.Node}."))];
+            return
+            [
+                .. options
+                    .Groups.Distinct()
+                    .Select(id =>
+                        Array.Find(all, own => own.State.Group == id)
+                        ?? throw new RecoveryRefusedException($"{id} isn't in the log of {all[0].State.Node}.")
+                    ),
+            ];
         }
 
         if (mayLackGroups)
         {
-            throw new RecoveryRefusedException($"The log of {all[0].State.Node} is damaged, and groups may be missing in it. Name the groups that are to be recovered from it.");
+            throw new RecoveryRefusedException(
+                $"The log of {all[0].State.Node} is damaged, and groups may be missing in it. Name the groups that are to be recovered from it."
+            );
         }
 
         // A group in which this node is only a learner or witness must be recovered from another survivor.
         Survivor[] fit = [.. all.Where(static own => own.IsVoter && !own.IsWitness)];
         if (fit.Length == 0)
         {
-            throw new RecoveryRefusedException($"{all[0].State.Group} can't be recovered from {all[0].State.Node}. {all[0].State.WhyNot}");
+            throw new RecoveryRefusedException(
+                $"{all[0].State.Group} can't be recovered from {all[0].State.Node}. {all[0].State.WhyNot}"
+            );
         }
 
         // Don't recover a group whose quorum may still be alive: its nodes would belong to an earlier epoch and be
@@ -225,32 +274,53 @@ public static class ClusterRecovery
         if (Array.Find(fit, own => !VotersOf(own).SetEquals(VotersOf(fit[0]))) is { } other)
         {
             throw new RecoveryRefusedException(
-                $"{fit[0].State.Group} and {other.State.Group} have different voters, so one may have lost its quorum and the other not. Name the groups that are to be recovered.");
+                $"{fit[0].State.Group} and {other.State.Group} have different voters, so one may have lost its quorum and the other not. Name the groups that are to be recovered."
+            );
         }
 
         return fit;
     }
 
     private static HashSet<NodeId> VotersOf(Survivor own) =>
-        [.. own.State.Membership.Members.ToArray().Where(static member => member.IsVoter || member.Role == MemberRole.Joining).Select(static member => member.Id)];
+        [
+            .. own
+                .State.Membership.Members.ToArray()
+                .Where(static member => member.IsVoter || member.Role == MemberRole.Joining)
+                .Select(static member => member.Id),
+        ];
 
     // Use one epoch for all groups recovered together, higher than any existing one, because a node announces a single
     // epoch regardless of the groups it shares.
     private static Epoch EpochOf(Survivor[] all, Survivor[] chosen, SurvivorState[] named, RecoveryOptions options)
     {
-        Epoch latest = all.Select(static own => own.State.Epoch).Concat(named.Select(static other => other.Epoch)).MaxBy(static each => each.Number);
+        Epoch latest = all.Select(static own => own.State.Epoch)
+            .Concat(named.Select(static other => other.Epoch))
+            .MaxBy(static each => each.Number);
         if (options.PartOf is not { } part)
         {
-            return latest.Next(options.Drawn ?? BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+            return latest.Next(
+                options.Drawn ?? BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)))
+            );
         }
 
-        Epoch reached = chosen.Select(static own => own.State.Epoch).Concat(named.Select(static other => other.Epoch)).MaxBy(static each => each.Number);
-        return part.Number > reached.Number && (part == latest || part.Number > latest.Number) ? part
-            : throw new RecoveryRefusedException($"Epoch {part} isn't later than {(reached.Number >= part.Number ? reached : latest)}, which there is. Recover without naming it.");
+        Epoch reached = chosen
+            .Select(static own => own.State.Epoch)
+            .Concat(named.Select(static other => other.Epoch))
+            .MaxBy(static each => each.Number);
+        return part.Number > reached.Number && (part == latest || part.Number > latest.Number)
+            ? part
+            : throw new RecoveryRefusedException(
+                $"Epoch {part} isn't later than {(reached.Number >= part.Number ? reached : latest)}, which there is. Recover without naming it."
+            );
     }
 
     private static Member Joining(Member member) =>
-        member with { Role = member.Role == MemberRole.Learner && !member.VotesInOutgoing ? MemberRole.Learner : MemberRole.Joining, VotesInOutgoing = false };
+        member with
+        {
+            Role =
+                member.Role == MemberRole.Learner && !member.VotesInOutgoing ? MemberRole.Learner : MemberRole.Joining,
+            VotesInOutgoing = false,
+        };
 
     private static void ThrowIfUnfit(Survivor survivor, IReadOnlyCollection<SurvivorState> others, bool acceptsLoss)
     {
@@ -258,14 +328,17 @@ public static class ClusterRecovery
         if (own.WhyNot is { } why && (survivor.IsWitness || !acceptsLoss))
         {
             throw new RecoveryRefusedException(
-                $"{own.Group} can't be recovered from {own.Node}. {why}{(survivor.IsWitness ? "" : " If there is no other, accept the loss.")}");
+                $"{own.Group} can't be recovered from {own.Node}. {why}{(survivor.IsWitness ? "" : " If there is no other, accept the loss.")}"
+            );
         }
 
         foreach (SurvivorState other in others)
         {
             if (other.Cluster != own.Cluster)
             {
-                throw new RecoveryRefusedException($"{other.Node} belongs to cluster {other.Cluster}, and {own.Node} to {own.Cluster}. Name survivors of one cluster.");
+                throw new RecoveryRefusedException(
+                    $"{other.Node} belongs to cluster {other.Cluster}, and {own.Node} to {own.Cluster}. Name survivors of one cluster."
+                );
             }
 
             if (other.Group != own.Group)
@@ -275,12 +348,16 @@ public static class ClusterRecovery
 
             if (other.Node == own.Node || others.Count(each => each.Group == own.Group && each.Node == other.Node) > 1)
             {
-                throw new RecoveryRefusedException($"{other.Node} is named twice. Name each other survivor once, and not the one that is recovered.");
+                throw new RecoveryRefusedException(
+                    $"{other.Node} is named twice. Name each other survivor once, and not the one that is recovered."
+                );
             }
 
             if (!own.Membership.Contains(other.Node))
             {
-                throw new RecoveryRefusedException($"{other.Node} is no member of {own.Group} by the configuration of {own.Node}. Let it join as a new node afterwards.");
+                throw new RecoveryRefusedException(
+                    $"{other.Node} is no member of {own.Group} by the configuration of {own.Node}. Let it join as a new node afterwards."
+                );
             }
 
             if (!own.IsAtLeastAsCompleteAs(other))
@@ -292,7 +369,8 @@ public static class ClusterRecovery
 
     private static void ThrowIfMoreComplete(SurvivorState own, SurvivorState other, bool acceptsLoss)
     {
-        string lack = $"{other.Node} has {own.Group} up to {other.Last}, and {own.Node} up to {own.Last}: what {own.Node} lacks may have been committed.";
+        string lack =
+            $"{other.Node} has {own.Group} up to {other.Last}, and {own.Node} up to {own.Last}: what {own.Node} lacks may have been committed.";
         if (other.WhyNot is null)
         {
             throw new RecoveryRefusedException($"{lack} Recover {other.Node} instead.");
@@ -302,7 +380,8 @@ public static class ClusterRecovery
         {
             throw new RecoveryRefusedException(
                 $"{lack} But the group can't be recovered from {other.Node}. {other.WhyNot} If no survivor has more than {own.Node} and is fit, accept the loss of what lies "
-                + $"between {own.Last} and {other.Last}, recover {own.Node}, and wipe {other.Node}.");
+                    + $"between {own.Last} and {other.Last}, recover {own.Node}, and wipe {other.Node}."
+            );
         }
     }
 
@@ -310,19 +389,25 @@ public static class ClusterRecovery
     {
         if (leader.Cluster != own.Cluster)
         {
-            throw new RecoveryRefusedException($"{leader.Node} belongs to cluster {leader.Cluster}, and {own.Node} to {own.Cluster}.");
+            throw new RecoveryRefusedException(
+                $"{leader.Node} belongs to cluster {leader.Cluster}, and {own.Node} to {own.Cluster}."
+            );
         }
 
         if (leader.Node == own.Node || !leader.Membership.Contains(own.Node))
         {
-            throw new RecoveryRefusedException(leader.Node == own.Node
-                ? $"{own.Group} was recovered from {own.Node} itself. It leads when it's started, and follows nobody."
-                : $"{own.Node} wasn't named when {own.Group} was recovered. Wipe its directory and let it join as a new node.");
+            throw new RecoveryRefusedException(
+                leader.Node == own.Node
+                    ? $"{own.Group} was recovered from {own.Node} itself. It leads when it's started, and follows nobody."
+                    : $"{own.Node} wasn't named when {own.Group} was recovered. Wipe its directory and let it join as a new node."
+            );
         }
 
         if (own.Epoch != leader.Epoch && own.Epoch.Number >= leader.Epoch.Number)
         {
-            throw new RecoveryRefusedException($"{own.Group} is of epoch {own.Epoch} at {own.Node}, and was recovered in {leader.Epoch}: of two recoveries one has to be wiped.");
+            throw new RecoveryRefusedException(
+                $"{own.Group} is of epoch {own.Epoch} at {own.Node}, and was recovered in {leader.Epoch}: of two recoveries one has to be wiped."
+            );
         }
     }
 
@@ -342,15 +427,32 @@ public static class ClusterRecovery
             RestoredState state = restore.State;
             EntryId end = state.Log.IsEmpty ? state.LogStart : new EntryId(state.Log[^1].Term, state.Log[^1].Last);
             LogIndex commit = LogIndex.Max(state.HardState.Commit, state.Snapshot?.Last.Index ?? LogIndex.Zero);
-            Membership membership = state.Memberships.IsEmpty ? state.MembershipAtStart.Membership : state.Memberships[^1].Membership;
-            string? whyNot = state.Lost is not null
+            Membership membership = state.Memberships.IsEmpty
+                ? state.MembershipAtStart.Membership
+                : state.Memberships[^1].Membership;
+            string? whyNot =
+                state.Lost is not null
                     ? "Its log lost entries that it may have acknowledged. Recover from another survivor; this one refills from it."
                 : state.HardState.Log == LogKind.HeadersOnly ? "It was a witness: its log has no payloads."
-                : !membership.IsVoter(identity.Node) ? "It is no voter of the group, by its own configuration. What it lacks may have been committed."
+                : !membership.IsVoter(identity.Node)
+                    ? "It is no voter of the group, by its own configuration. What it lacks may have been committed."
                 : null;
             EntryId last = BelowMarks(state, identity.Node);
             return new Survivor(
-                new SurvivorState(identity.Cluster, identity.Node, group.Id, membership.Epoch, state.HardState.Term, last, commit, membership, whyNot), restore, end);
+                new SurvivorState(
+                    identity.Cluster,
+                    identity.Node,
+                    group.Id,
+                    membership.Epoch,
+                    state.HardState.Term,
+                    last,
+                    commit,
+                    membership,
+                    whyNot
+                ),
+                restore,
+                end
+            );
         }
 
         /// <summary>
@@ -367,7 +469,12 @@ public static class ClusterRecovery
             MembershipCodec.Write(membership, encoded);
             var write = new LogWrite();
             write.Begin(State.Group);
-            write.HardState = Restore.State.HardState with { Term = entry.Term, VotedFor = null, Log = KindOfLog(membership) };
+            write.HardState = Restore.State.HardState with
+            {
+                Term = entry.Term,
+                VotedFor = null,
+                Log = KindOfLog(membership),
+            };
             write.ForgetsLoss = forgetsLoss && Restore.State.Lost is not null;
             write.Add(StoredEntry.Born(entry, EntryKind.Membership, encoded));
             writes.Add(write);
@@ -375,8 +482,10 @@ public static class ClusterRecovery
 
         // A bootstrapped group that has never had a leader has no log kind yet, but needs one once it has an entry
         // after the first.
-        private LogKind KindOfLog(Membership membership) => Restore.State.HardState.Log is not LogKind.Undecided and LogKind known ? known
-            : membership.Find(State.Node) is { IsWitness: true } ? LogKind.HeadersOnly : LogKind.Full;
+        private LogKind KindOfLog(Membership membership) =>
+            Restore.State.HardState.Log is not LogKind.Undecided and LogKind known ? known
+            : membership.Find(State.Node) is { IsWitness: true } ? LogKind.HeadersOnly
+            : LogKind.Full;
 
         // Ignore the marker entries added by Follow, which don't indicate how complete a log is.
         private static EntryId BelowMarks(RestoredState state, NodeId self)
@@ -386,8 +495,11 @@ public static class ClusterRecovery
             {
                 (LogIndex index, Membership membership) = state.Memberships[i];
                 Membership before = i > 0 ? state.Memberships[i - 1].Membership : state.MembershipAtStart.Membership;
-                bool isMark = state.Log[runs - 1].First == index && state.Log[runs - 1].Last == index
-                    && membership.Epoch.Number > before.Epoch.Number && !membership.IsVoter(self);
+                bool isMark =
+                    state.Log[runs - 1].First == index
+                    && state.Log[runs - 1].Last == index
+                    && membership.Epoch.Number > before.Epoch.Number
+                    && !membership.IsVoter(self);
                 if (!isMark)
                 {
                     break;

@@ -15,7 +15,8 @@ namespace Graft;
 public sealed class FoundingRefusedException : GraftException
 {
     internal FoundingRefusedException(NodeAddress address, Hello member)
-        : base(Explain(address, member)) => (Cluster, Member, Lost) = (member.Cluster, member.Node!.Value, member.Expected!.Value);
+        : base(Explain(address, member)) =>
+        (Cluster, Member, Lost) = (member.Cluster, member.Node!.Value, member.Expected!.Value);
 
     /// <summary>Gets the existing cluster that uses the address.</summary>
     public ClusterId Cluster { get; }

@@ -20,7 +20,11 @@ public sealed class GraftGroup
     internal GraftGroup(GroupActor actor, LeaderRequests desk, TimeProvider time)
     {
         (_actor, _leaderRequests) = (actor, desk);
-        Roster = new Roster((method, body, timeout, cancellation) => desk.RequestAsync(actor, method, body, timeout, hops: 0, cancellation), time);
+        Roster = new Roster(
+            (method, body, timeout, cancellation) =>
+                desk.RequestAsync(actor, method, body, timeout, hops: 0, cancellation),
+            time
+        );
     }
 
     /// <summary>Gets the group's ID, which is the same on every node.</summary>
@@ -150,7 +154,10 @@ public sealed class GraftGroup
     /// The wait was canceled. The command's outcome is unknown.
     /// </exception>
     public ValueTask<WriteResult> WriteAsync(
-        ReadOnlyMemory<byte> command, WriteOptions options = default, CancellationToken cancellation = default)
+        ReadOnlyMemory<byte> command,
+        WriteOptions options = default,
+        CancellationToken cancellation = default
+    )
     {
         // Copy if cancelable: the caller may reuse the buffer right after a cancellation, while the group is still
         // writing it to the log.
@@ -171,8 +178,10 @@ public sealed class GraftGroup
     /// <returns>The result and the command's log index.</returns>
     /// <inheritdoc cref="WriteAsync" path="/exception"/>
     public ValueTask<WriteResult> WriteOwnedAsync(
-        ReadOnlyMemory<byte> command, WriteOptions options = default, CancellationToken cancellation = default) =>
-        _leaderRequests.Writes.WriteAsync(_actor, command, options, caller: null, hops: 0, cancellation);
+        ReadOnlyMemory<byte> command,
+        WriteOptions options = default,
+        CancellationToken cancellation = default
+    ) => _leaderRequests.Writes.WriteAsync(_actor, command, options, caller: null, hops: 0, cancellation);
 
     /// <summary>
     /// Replicates a command without validating it, because the caller knows that the state machines can read it.
@@ -188,12 +197,21 @@ public sealed class GraftGroup
     /// With <see cref="RejectReason.NotLeader"/> if this node is not the leader or is transferring leadership.
     /// </exception>
     internal ValueTask<WriteResult> WriteAsLeaderAsync(
-        ReadOnlyMemory<byte> command, TimeSpan timeout, CancellationToken cancellation) =>
+        ReadOnlyMemory<byte> command,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    ) =>
         _actor.WriteAsync(
             WriteForm.Command,
             command,
-            new WriteOptions { IsLocalOnly = true, IsNeverHeld = true, Timeout = timeout },
-            cancellation);
+            new WriteOptions
+            {
+                IsLocalOnly = true,
+                IsNeverHeld = true,
+                Timeout = timeout,
+            },
+            cancellation
+        );
 
     /// <summary>Queries this node's state machine once its state meets the requested consistency.</summary>
     /// <remarks>
@@ -216,8 +234,11 @@ public sealed class GraftGroup
     /// </exception>
     /// <exception cref="OperationCanceledException">The call was canceled.</exception>
     public ValueTask<QueryResult> QueryAsync(
-        ReadOnlyMemory<byte> query, ReadConsistency consistency = default, TimeSpan timeout = default, CancellationToken cancellation = default) =>
-        _actor.ReadAsync(consistency, query, timeout, cancellation);
+        ReadOnlyMemory<byte> query,
+        ReadConsistency consistency = default,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    ) => _actor.ReadAsync(consistency, query, timeout, cancellation);
 
     /// <summary>
     /// Queries the state machine like <see cref="QueryAsync"/>, with a separate time limit for executing a slow query.
@@ -229,7 +250,12 @@ public sealed class GraftGroup
     /// <param name="cancellation">Cancels the query.</param>
     /// <inheritdoc cref="QueryAsync" path="/exception"/>
     public ValueTask<QueryResult> QueryLongAsync(
-        ReadOnlyMemory<byte> query, TimeSpan answerTime, ReadConsistency consistency = default, TimeSpan timeout = default, CancellationToken cancellation = default)
+        ReadOnlyMemory<byte> query,
+        TimeSpan answerTime,
+        ReadConsistency consistency = default,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(answerTime, TimeSpan.Zero);
         return _actor.ReadAsync(consistency, query, timeout, cancellation, visit: null, answerTime);
@@ -256,7 +282,8 @@ public sealed class GraftGroup
         TimeSpan answerTime,
         ReadConsistency consistency = default,
         TimeSpan timeout = default,
-        CancellationToken cancellation = default)
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(ask);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(answerTime, TimeSpan.Zero);
@@ -291,7 +318,11 @@ public sealed class GraftGroup
     /// The call was canceled, or <paramref name="visit"/> threw this exception.
     /// </exception>
     public ValueTask<QueryResult> VisitAsync(
-        Action<IStateMachine> visit, ReadConsistency consistency = default, TimeSpan timeout = default, CancellationToken cancellation = default)
+        Action<IStateMachine> visit,
+        ReadConsistency consistency = default,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(visit);
         return _actor.ReadAsync(consistency, query: null, timeout, cancellation, visit);
@@ -314,8 +345,11 @@ public sealed class GraftGroup
     /// Too many reads are waiting (<see cref="OverloadedException"/>).
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
-    public ValueTask<QueryResult> WaitAsync(ReadConsistency consistency = default, TimeSpan timeout = default, CancellationToken cancellation = default) =>
-        _actor.ReadAsync(consistency, query: null, timeout, cancellation);
+    public ValueTask<QueryResult> WaitAsync(
+        ReadConsistency consistency = default,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    ) => _actor.ReadAsync(consistency, query: null, timeout, cancellation);
 
     /// <summary>
     /// Reads committed entries from this node's log, for diagnostics. Application logic should receive commands through
@@ -348,7 +382,10 @@ public sealed class GraftGroup
     /// <exception cref="RejectedException">The node has stopped.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     internal Task<EntryPage> ReadEntriesAsync(
-        LogIndex first, int bytesMax = 1 << 20, CancellationToken cancellation = default)
+        LogIndex first,
+        int bytesMax = 1 << 20,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentOutOfRangeException.ThrowIfEqual(first, default);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(bytesMax);
@@ -378,7 +415,8 @@ public sealed class GraftGroup
     /// The session has expired, so the outcome can never be determined. If another node is the leader, this is reported
     /// as an <see cref="UnknownOutcomeException"/>.
     /// </exception>
-    public ValueTask<WriteResult> ResolveAsync(WriteId write, TimeSpan timeout = default) => _actor.ResolveAsync(write, timeout);
+    public ValueTask<WriteResult> ResolveAsync(WriteId write, TimeSpan timeout = default) =>
+        _actor.ResolveAsync(write, timeout);
 
     /// <summary>
     /// Opens a session. A write with a sequence number in the session takes effect at most once, however often it is
@@ -397,7 +435,12 @@ public sealed class GraftGroup
     public async ValueTask<ulong> OpenSessionAsync(TimeSpan lifetime)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(lifetime, TimeSpan.Zero);
-        WriteResult opened = await _actor.WriteAsync(WriteForm.OpenSession, BitConverter.GetBytes(lifetime.Ticks), default, CancellationToken.None);
+        WriteResult opened = await _actor.WriteAsync(
+            WriteForm.OpenSession,
+            BitConverter.GetBytes(lifetime.Ticks),
+            default,
+            CancellationToken.None
+        );
         return opened.Index.Value;
     }
 
@@ -435,7 +478,12 @@ public sealed class GraftGroup
     /// </exception>
     /// <exception cref="UnknownOutcomeException">The address may or may not have been recorded.</exception>
     public async ValueTask AnnounceAsync(NodeId node, NodeAddress address) =>
-        await _actor.WriteAsync(WriteForm.Announce, AddressBook.Encode(node, address.ToString()), default, CancellationToken.None);
+        await _actor.WriteAsync(
+            WriteForm.Announce,
+            AddressBook.Encode(node, address.ToString()),
+            default,
+            CancellationToken.None
+        );
 
     /// <summary>
     /// Makes all nodes skip an entry at which they have halted, because it crashed every process that applied it or
@@ -458,8 +506,11 @@ public sealed class GraftGroup
     /// </exception>
     /// <exception cref="UnknownOutcomeException">The entry may still be skipped. Retrying is safe.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
-    public async Task<LogIndex> SkipAsync(LogIndex entry, TimeSpan timeout = default, CancellationToken cancellation = default) =>
-        (await _actor.SkipAsync(entry, timeout, cancellation)).Index;
+    public async Task<LogIndex> SkipAsync(
+        LogIndex entry,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    ) => (await _actor.SkipAsync(entry, timeout, cancellation)).Index;
 
     /// <summary>Transfers leadership to another node (thesis §3.10). Can be called on any node.</summary>
     /// <remarks>Writes wait while a transfer is in progress. If it is abandoned, the leader continues.</remarks>
@@ -477,11 +528,25 @@ public sealed class GraftGroup
     /// The request was sent, but the leader did not report the outcome. Check <see cref="Leader"/>.
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
-    public async Task<TransferResult> TransferLeadershipAsync(NodeId? target = null, TimeSpan timeout = default, CancellationToken cancellation = default)
+    public async Task<TransferResult> TransferLeadershipAsync(
+        NodeId? target = null,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
-        WriteResult result = await _leaderRequests.TransferAsync(_actor, new TransferCall(target), timeout, hops: 0, cancellation);
-        return TransferReply.TryRead(result.Answer.Span, out TransferResult transfer) ? transfer
-            : throw new UnknownOutcomeException("The leader answered with something else than the end of a transfer that this version knows.", default);
+        WriteResult result = await _leaderRequests.TransferAsync(
+            _actor,
+            new TransferCall(target),
+            timeout,
+            hops: 0,
+            cancellation
+        );
+        return TransferReply.TryRead(result.Answer.Span, out TransferResult transfer)
+            ? transfer
+            : throw new UnknownOutcomeException(
+                "The leader answered with something else than the end of a transfer that this version knows.",
+                default
+            );
     }
 
     /// <summary>

@@ -52,12 +52,18 @@ public sealed partial class GraftNode
     /// </exception>
     /// <exception cref="OperationCanceledException">The start was canceled.</exception>
     public static Task<GraftNode> StartAsync(
-        NodeOptions options, Func<IStateMachine> machine, CancellationToken cancellation = default)
+        NodeOptions options,
+        Func<IStateMachine> machine,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(machine);
         return StartAsync(
-            options, group => group == DefaultGroup || options.Groups.Contains(group) ? machine() : null, cancellation);
+            options,
+            group => group == DefaultGroup || options.Groups.Contains(group) ? machine() : null,
+            cancellation
+        );
     }
 
     /// <summary>
@@ -72,7 +78,10 @@ public sealed partial class GraftNode
     /// <param name="cancellation">Cancels the start.</param>
     /// <inheritdoc cref="StartAsync(NodeOptions, Func{IStateMachine}, CancellationToken)"/>
     public static Task<GraftNode> StartAsync(
-        NodeOptions options, Func<GroupId, IStateMachine?> machines, CancellationToken cancellation = default)
+        NodeOptions options,
+        Func<GroupId, IStateMachine?> machines,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(machines);
@@ -108,8 +117,11 @@ public sealed partial class GraftNode
     /// <param name="cancellation">Cancels the start.</param>
     /// <inheritdoc cref="StartAsync(NodeOptions, Func{IStateMachine}, CancellationToken)"/>
     public static Task<GraftNode> StartAsync(
-        NodeOptions options, NodeSeams seams, Func<GroupId, IStateMachine?> machines,
-        CancellationToken cancellation = default)
+        NodeOptions options,
+        NodeSeams seams,
+        Func<GroupId, IStateMachine?> machines,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(seams);
@@ -124,13 +136,22 @@ public sealed partial class GraftNode
     }
 
     private static async Task<GraftNode> StartCoreAsync(
-        NodeOptions options, NodeSeams seams, Func<GroupId, IStateMachine?> machines, CancellationToken cancellation)
+        NodeOptions options,
+        NodeSeams seams,
+        Func<GroupId, IStateMachine?> machines,
+        CancellationToken cancellation
+    )
     {
         var random = new SeededRandom(seams.Seed);
         bool isBorn = NodeRuntime.FindIdentity(seams.Disk) is null;
         NodeIdentity? birth = isBorn ? await NodeBootstrap.RunAsync(options, seams, random, cancellation) : null;
         NodeRuntime runtime = NodeRuntime.Open(
-            seams, birth, $"process {Environment.ProcessId}", options.SegmentBytes, options.LogCacheBytes);
+            seams,
+            birth,
+            $"process {Environment.ProcessId}",
+            options.SegmentBytes,
+            options.LogCacheBytes
+        );
         GraftNode? node = null;
         try
         {

@@ -66,10 +66,19 @@ public sealed partial class GraftNode : IAsyncDisposable
         var search = new RemovalSearch(runtime, network, _addresses, joins, options.Join.Count > 0, stopping);
         _entry = new ClusterJoiner(runtime, _addresses, _groupRequests, joins, search, options);
         _maintenance = new NodeMaintenance(
-            runtime, network, _addresses, _removals, search, joins, _groupRequests, options, stopping);
+            runtime,
+            network,
+            _addresses,
+            _removals,
+            search,
+            joins,
+            _groupRequests,
+            options,
+            stopping
+        );
         _leaving = new Leaving(runtime, _leaderRequests);
-        runtime.Meters.CertificateTime =
-            () => CertificateExpires - DateTimeOffset.UnixEpoch.AddTicks(runtime.Clock.WallTicks);
+        runtime.Meters.CertificateTime = () =>
+            CertificateExpires - DateTimeOffset.UnixEpoch.AddTicks(runtime.Clock.WallTicks);
         runtime.Over = OnOver;
     }
 
@@ -148,8 +157,13 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// This application has no state machine for the group, or the group was deleted.
     /// </exception>
     public GraftGroup Group(GroupId id) =>
-        Handle(_runtime.FindOrCreate(id) ?? throw new ArgumentException(
-            $"{id} {(_runtime.IsDeleted(id) ? "was deleted" : "has no state machine on this node")}.", nameof(id)));
+        Handle(
+            _runtime.FindOrCreate(id)
+                ?? throw new ArgumentException(
+                    $"{id} {(_runtime.IsDeleted(id) ? "was deleted" : "has no state machine on this node")}.",
+                    nameof(id)
+                )
+        );
 
     /// <summary>Returns the default group (<see cref="DefaultGroup"/>).</summary>
     /// <exception cref="ArgumentException">This application has no state machine for the group.</exception>
@@ -214,8 +228,10 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public Task<GraftGroup> CreateGroupAsync(
-        GroupId id, TimeSpan timeout = default, CancellationToken cancellation = default) =>
-        _groupRequests.CreateAsync(id, timeout, cancellation);
+        GroupId id,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    ) => _groupRequests.CreateAsync(id, timeout, cancellation);
 
     /// <summary>Deletes a group and all of its data on every node. Its ID cannot be reused.</summary>
     /// <remarks>
@@ -285,8 +301,10 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// </exception>
     /// <exception cref="OperationCanceledException">The call was canceled.</exception>
     public async Task<IReadOnlyList<MemberReport>> AskMembersAsync(
-        GroupId id, TimeSpan patience, CancellationToken cancellation = default) =>
-        await _reports.QueryAsync(id, Group(id).Members, patience, cancellation);
+        GroupId id,
+        TimeSpan patience,
+        CancellationToken cancellation = default
+    ) => await _reports.QueryAsync(id, Group(id).Members, patience, cancellation);
 
     /// <summary>
     /// Sends a notification to the applications on the other members (<see cref="NodeSeams.Told"/>). Works without a
@@ -298,8 +316,10 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// <returns>The number of members that accepted the notification.</returns>
     /// <exception cref="OperationCanceledException">The call was canceled.</exception>
     internal Task<int> TellMembersAsync(
-        ReadOnlyMemory<byte> what, TimeSpan patience, CancellationToken cancellation = default) =>
-        _reports.NotifyAsync(DefaultGroup, Group().Members, what, patience, cancellation);
+        ReadOnlyMemory<byte> what,
+        TimeSpan patience,
+        CancellationToken cancellation = default
+    ) => _reports.NotifyAsync(DefaultGroup, Group().Members, what, patience, cancellation);
 
     /// <summary>
     /// Stops the node. It leaves the cluster if configured to (<see cref="NodeOptions.LeaveOnStop"/>), transfers
@@ -401,15 +421,24 @@ public sealed partial class GraftNode : IAsyncDisposable
         _runtime.Removed = OnRemoved;
         _runtime.Start(
             _network,
-            group => machines(group) is { } machine
-                ? new GroupSetup { Machine = machine, Settings = settings, ElectionTimeout = _options.ElectionTimeout }
-                : null,
+            group =>
+                machines(group) is { } machine
+                    ? new GroupSetup
+                    {
+                        Machine = machine,
+                        Settings = settings,
+                        ElectionTimeout = _options.ElectionTimeout,
+                    }
+                    : null,
             (group, write) => _runtime.Scheduler.Start(() => _ = _forwarder.ForwardAsync(group, write)),
-            _addresses.Learn, _options.EntryMemoryMax);
+            _addresses.Learn,
+            _options.EntryMemoryMax
+        );
         _removals.Recall();
         await _network.StartAsync(
             new CallService(_runtime, _leaderRequests, _network.Guard, _reports.Vitals, _reports.OnNotification),
-            cancellation);
+            cancellation
+        );
         _runtime.Events?.SetName(Id, _addresses.Announced);
         GroupActor? own = _runtime.FindOrCreate(DefaultGroup);
         _maintenance.SettleGroups();

@@ -34,8 +34,14 @@ internal sealed class GroupJoins
     /// <param name="handle">Returns the public handle of a group.</param>
     /// <param name="stopping">Canceled when the node stops.</param>
     internal GroupJoins(
-        NodeRuntime runtime, NodeNetwork network, NodeAddresses addresses, NodeOptions options, INetwork bytes,
-        Func<GroupActor, GraftGroup> handle, CancellationToken stopping)
+        NodeRuntime runtime,
+        NodeNetwork network,
+        NodeAddresses addresses,
+        NodeOptions options,
+        INetwork bytes,
+        Func<GroupActor, GraftGroup> handle,
+        CancellationToken stopping
+    )
     {
         (_runtime, _network, _addresses) = (runtime, network, addresses);
         (_options, _bytes, _handle, _stopping) = (options, bytes, handle, stopping);
@@ -102,8 +108,9 @@ internal sealed class GroupJoins
             _tried[group.Id] = _tried.GetValueOrDefault(group.Id) + 1;
         }
 
-        _arriving = ContextTasks.WhenAllAsync(next.Select(
-            group => _runtime.RunUntilStopAsync(() => TryJoinAsync(group, own.Membership))));
+        _arriving = ContextTasks.WhenAllAsync(
+            next.Select(group => _runtime.RunUntilStopAsync(() => TryJoinAsync(group, own.Membership)))
+        );
     }
 
     /// <summary>Completes when the joins started by <see cref="JoinCreated"/> have finished.</summary>
@@ -113,8 +120,7 @@ internal sealed class GroupJoins
     /// <param name="group">The group.</param>
     /// <param name="learned">Receives each node's address.</param>
     /// <param name="cancellation">Cancels the query.</param>
-    internal Task QuerySeedsAsync(
-        GroupId group, Action<NodeId, NodeAddress> learned, CancellationToken cancellation) =>
+    internal Task QuerySeedsAsync(GroupId group, Action<NodeId, NodeAddress> learned, CancellationToken cancellation) =>
         NewJoining(NodeMaintenance.Interval).DescribeAsync(group, learned, cancellation);
 
     // A failed join fails the start, so cancel the others rather than let them continue for a node that won't exist.
@@ -143,9 +149,14 @@ internal sealed class GroupJoins
     // then the membership is changed.
     private async Task JoinAsync(GroupActor group, TimeSpan pause, CancellationToken cancellation)
     {
-        await NewJoining(pause).RunAsync(
-            group, _handle(group).Roster, _addresses.Own, (node, address) => _addresses.Learn(node, address.ToString()),
-            cancellation);
+        await NewJoining(pause)
+            .RunAsync(
+                group,
+                _handle(group).Roster,
+                _addresses.Own,
+                (node, address) => _addresses.Learn(node, address.ToString()),
+                cancellation
+            );
     }
 
     private async Task TryJoinAsync(GroupActor group, Membership known)

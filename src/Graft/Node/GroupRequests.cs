@@ -7,8 +7,7 @@ namespace Graft;
 /// <param name="runtime">This node's groups.</param>
 /// <param name="groupOf">Returns a group on this node, starting it if the node doesn't know it yet.</param>
 /// <param name="defaultTimeout">The timeout for calls that don't specify one.</param>
-internal sealed class GroupRequests(
-    NodeRuntime runtime, Func<GroupId, GraftGroup> groupOf, TimeSpan defaultTimeout)
+internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGroup> groupOf, TimeSpan defaultTimeout)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
@@ -19,7 +18,8 @@ internal sealed class GroupRequests(
         {
             throw new RejectedException(
                 RejectReason.NoSuchGroup,
-                $"{id} was deleted, and an id is used once. Create another group with an id of its own.");
+                $"{id} was deleted, and an id is used once. Create another group with an id of its own."
+            );
         }
 
         GraftGroup group = groupOf(id);
@@ -35,8 +35,10 @@ internal sealed class GroupRequests(
         while (true)
         {
             MembersView members = await first.Roster.ListAsync(LeftUntil(deadline), cancellation);
-            if (!members.IsChanging
-                && await TryCreateAsync(id, members.Membership, LeftUntil(deadline), cancellation) is { } created)
+            if (
+                !members.IsChanging
+                && await TryCreateAsync(id, members.Membership, LeftUntil(deadline), cancellation) is { } created
+            )
             {
                 await first.WaitAsync(ReadConsistency.AtLeast(created), LeftUntil(deadline), cancellation);
                 return group;
@@ -47,7 +49,8 @@ internal sealed class GroupRequests(
                 throw new RejectedException(
                     RejectReason.TimedOut,
                     $"{id} wasn't created: {GraftNode.DefaultGroup} was changing its members all the time. "
-                    + $"Wait for the change at index {members.Index}.");
+                        + $"Wait for the change at index {members.Index}."
+                );
             }
 
             await Task.Delay(Pause, runtime.Clock.Time, cancellation);
@@ -60,14 +63,19 @@ internal sealed class GroupRequests(
         if (id == GraftNode.DefaultGroup)
         {
             throw new ArgumentException(
-                $"{id} is the first group, and its log says which others there are: it can't be deleted.", nameof(id));
+                $"{id} is the first group, and its log says which others there are: it can't be deleted.",
+                nameof(id)
+            );
         }
 
         GroupActor first = runtime.FindOrCreate(GraftNode.DefaultGroup)!;
         Instant deadline = DeadlineOf(timeout);
         WriteResult deleted = await first.WriteAsync(
-            WriteForm.DeleteGroup, GroupRegistry.Encode(id), new WriteOptions { Timeout = LeftUntil(deadline) },
-            cancellation);
+            WriteForm.DeleteGroup,
+            GroupRegistry.Encode(id),
+            new WriteOptions { Timeout = LeftUntil(deadline) },
+            cancellation
+        );
         await groupOf(GraftNode.DefaultGroup)
             .WaitAsync(ReadConsistency.AtLeast(deleted.Index), LeftUntil(deadline), cancellation);
 
@@ -116,14 +124,21 @@ internal sealed class GroupRequests(
     // Returns null if the members have changed since they were listed. The leader checks this when it appends the
     // entry.
     private async Task<LogIndex?> TryCreateAsync(
-        GroupId id, Membership members, TimeSpan timeout, CancellationToken cancellation)
+        GroupId id,
+        Membership members,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         GroupActor first = runtime.FindOrCreate(GraftNode.DefaultGroup)!;
         try
         {
             WriteResult result = await first.WriteAsync(
-                WriteForm.CreateGroup, GroupRegistry.Encode(id, members), new WriteOptions { Timeout = timeout },
-                cancellation);
+                WriteForm.CreateGroup,
+                GroupRegistry.Encode(id, members),
+                new WriteOptions { Timeout = timeout },
+                cancellation
+            );
             return result.Index;
         }
         catch (RejectedException outdated) when (outdated.Reason == RejectReason.MembersRefused)

@@ -5,7 +5,14 @@ using Microsoft.Extensions.Logging;
 namespace Graft;
 
 /// <summary>Joins a new node to its cluster through any member that responds.</summary>
-internal sealed partial class Joining(Endpoint endpoint, INetwork network, CallConnectionOptions caller, NodeOptions options, NodeId self, NodeClock clock)
+internal sealed partial class Joining(
+    Endpoint endpoint,
+    INetwork network,
+    CallConnectionOptions caller,
+    NodeOptions options,
+    NodeId self,
+    NodeClock clock
+)
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PauseUnanswered = TimeSpan.FromSeconds(1);
@@ -32,7 +39,11 @@ internal sealed partial class Joining(Endpoint endpoint, INetwork network, CallC
     /// <exception cref="IOException">
     /// No node responded in time. The message lists the error for each address.
     /// </exception>
-    internal static async Task<ClusterId> FindClusterAsync(NodeOptions options, NodeSeams seams, CancellationToken cancellation)
+    internal static async Task<ClusterId> FindClusterAsync(
+        NodeOptions options,
+        NodeSeams seams,
+        CancellationToken cancellation
+    )
     {
         var clock = new NodeClock(seams.Time);
         Instant deadline = clock.Now + options.JoinTimeout;
@@ -44,7 +55,13 @@ internal sealed partial class Joining(Endpoint endpoint, INetwork network, CallC
             {
                 try
                 {
-                    await using CallConnection connection = await CallConnection.OpenAsync(new CallConnectionOptions { Credential = seams.Guard?.Credential }, seams.Network, address, seams.Time, cancellation);
+                    await using CallConnection connection = await CallConnection.OpenAsync(
+                        new CallConnectionOptions { Credential = seams.Guard?.Credential },
+                        seams.Network,
+                        address,
+                        seams.Time,
+                        cancellation
+                    );
                     return connection.Server.Cluster;
                 }
                 catch (IOException failure) when (failure is not HelloRefusedException { Refusal.IsPassing: false })
@@ -56,7 +73,9 @@ internal sealed partial class Joining(Endpoint endpoint, INetwork network, CallC
             string all = string.Join(" ", answers);
             if (clock.Now >= deadline)
             {
-                throw new IOException($"Nobody of the cluster to join answered in {options.JoinTimeout.TotalSeconds:0.#} s. {all}");
+                throw new IOException(
+                    $"Nobody of the cluster to join answered in {options.JoinTimeout.TotalSeconds:0.#} s. {all}"
+                );
             }
 
             // Don't log the same errors repeatedly.
@@ -86,7 +105,13 @@ internal sealed partial class Joining(Endpoint endpoint, INetwork network, CallC
     /// The join timed out or can no longer succeed. The message describes how far it got. If the node became a member,
     /// it can be removed again.
     /// </exception>
-    internal async Task RunAsync(GroupActor group, Roster roster, NodeAddress address, Action<NodeId, NodeAddress> learned, CancellationToken cancellation)
+    internal async Task RunAsync(
+        GroupActor group,
+        Roster roster,
+        NodeAddress address,
+        Action<NodeId, NodeAddress> learned,
+        CancellationToken cancellation
+    )
     {
         Instant deadline = clock.Now + options.JoinTimeout;
         string progress = "Nobody has answered yet.";
@@ -96,12 +121,16 @@ internal sealed partial class Joining(Endpoint endpoint, INetwork network, CallC
             cancellation.ThrowIfCancellationRequested();
             if (group.IsStopped || group.WhyRemoved is not null)
             {
-                throw new IOException($"{self} won't join {group.Id}. {(group.WhyRemoved is { } removed ? removed.Message : "The group has ended on this node.")}");
+                throw new IOException(
+                    $"{self} won't join {group.Id}. {(group.WhyRemoved is { } removed ? removed.Message : "The group has ended on this node.")}"
+                );
             }
 
             if (clock.Now >= deadline)
             {
-                throw new IOException($"{self} hasn't joined {group.Id} in {options.JoinTimeout.TotalSeconds:0} s. {progress}");
+                throw new IOException(
+                    $"{self} hasn't joined {group.Id} in {options.JoinTimeout.TotalSeconds:0} s. {progress}"
+                );
             }
 
             if (!isAdded)
@@ -178,11 +207,20 @@ internal sealed partial class Joining(Endpoint endpoint, INetwork network, CallC
     private bool HasTargetRole(GroupActor group)
     {
         Membership members = group.View.Membership;
-        return members.Find(self) is { } me && !members.IsJoint && (me.Role == _priorRole || me.Role == (options.JoinAs == MemberKind.Learner ? MemberRole.Learner : MemberRole.Voter));
+        return members.Find(self) is { } me
+            && !members.IsJoint
+            && (
+                me.Role == _priorRole
+                || me.Role == (options.JoinAs == MemberKind.Learner ? MemberRole.Learner : MemberRole.Voter)
+            );
     }
 
     private async Task<(bool IsAdded, string Progress)> TryAddAsync(
-        GroupId group, NodeAddress address, Action<NodeId, NodeAddress> learned, CancellationToken cancellation)
+        GroupId group,
+        NodeAddress address,
+        Action<NodeId, NodeAddress> learned,
+        CancellationToken cancellation
+    )
     {
         (GroupInfo? info, string progress) = await DescribeAsync(group, learned, cancellation);
         if (info is null)
@@ -195,7 +233,10 @@ internal sealed partial class Joining(Endpoint endpoint, INetwork network, CallC
             _priorRole = !info.IsChanging && me.Role is MemberRole.Learner or MemberRole.Voter ? me.Role : null;
 
             // An uncommitted configuration may be replaced by one without this node, which must then ask again.
-            return (!info.IsChanging || Planted.JoinedUncommitted, info.IsChanging ? "It's being made a member." : "It's a member, and is catching up.");
+            return (
+                !info.IsChanging || Planted.JoinedUncommitted,
+                info.IsChanging ? "It's being made a member." : "It's a member, and is catching up."
+            );
         }
 
         // The bootstrapping node may have announced its address in only one group.
@@ -213,7 +254,15 @@ internal sealed partial class Joining(Endpoint endpoint, INetwork network, CallC
         byte[] add = new MembersRequest(change, info.MembershipIndex) { Addresses = [(self, address)] }.Encode();
         try
         {
-            CallReply reply = await endpoint.CallAsync(leader, CallMethod.ChangeMembers, group, add, CallTimeout, hops: 0, cancellation);
+            CallReply reply = await endpoint.CallAsync(
+                leader,
+                CallMethod.ChangeMembers,
+                group,
+                add,
+                CallTimeout,
+                hops: 0,
+                cancellation
+            );
             if (reply.Status != ReplyStatus.Done)
             {
                 return FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
@@ -233,8 +282,11 @@ internal sealed partial class Joining(Endpoint endpoint, INetwork network, CallC
     // happen.
     private string Refused(GroupId group, in FailureReply failure)
     {
-        bool isLasting = failure.Members?.Refusal is
-            MembershipRefusal.TooManyWitnesses or MembershipRefusal.TooManyMembers or MembershipRefusal.QuorumUnreachable;
+        bool isLasting =
+            failure.Members?.Refusal
+            is MembershipRefusal.TooManyWitnesses
+                or MembershipRefusal.TooManyMembers
+                or MembershipRefusal.QuorumUnreachable;
         if (isLasting && _refusal != failure.Text && options.Logger is { } logger)
         {
             _refusal = failure.Text;
@@ -245,7 +297,11 @@ internal sealed partial class Joining(Endpoint endpoint, INetwork network, CallC
     }
 
     /// <summary>Asks any responding node of the cluster for the group's leader and the members' addresses.</summary>
-    internal async Task<(GroupInfo? Info, string Progress)> DescribeAsync(GroupId group, Action<NodeId, NodeAddress> learned, CancellationToken cancellation)
+    internal async Task<(GroupInfo? Info, string Progress)> DescribeAsync(
+        GroupId group,
+        Action<NodeId, NodeAddress> learned,
+        CancellationToken cancellation
+    )
     {
         string progress = "Nobody has answered yet.";
         GroupInfo? found = null;
@@ -253,9 +309,21 @@ internal sealed partial class Joining(Endpoint endpoint, INetwork network, CallC
         {
             try
             {
-                await using CallConnection connection = await CallConnection.OpenAsync(caller, network, address, clock.Time, cancellation);
+                await using CallConnection connection = await CallConnection.OpenAsync(
+                    caller,
+                    network,
+                    address,
+                    clock.Time,
+                    cancellation
+                );
                 Learn(connection.Server.Node, connection.Server.Advertised ?? address, learned);
-                CallReply reply = await connection.CallAsync(CallMethod.Describe, group, default, CallTimeout, cancellation);
+                CallReply reply = await connection.CallAsync(
+                    CallMethod.Describe,
+                    group,
+                    default,
+                    CallTimeout,
+                    cancellation
+                );
                 if (reply.Status == ReplyStatus.Done && GroupInfo.TryRead(reply.Body.Span) is { } info)
                 {
                     foreach ((NodeId node, string text) in info.Addresses)

@@ -19,9 +19,12 @@ internal sealed class Leaving(NodeRuntime runtime, LeaderRequests requests)
     /// <summary>Leaves all groups concurrently, so that a leaderless group cannot use up the others' time.</summary>
     /// <returns>Each group with the reason that the node is still a member, or null if it has left.</returns>
     internal Task<(GroupId Group, GraftException? Failure)[]> LeaveAllAsync(TimeSpan timeout) =>
-        ContextTasks.WhenAllAsync(runtime.AllGroups()
-            .Where(group => group.View.Membership.Contains(Self) && group.View.Removed is null)
-            .Select(group => LeaveAsync(group, timeout)));
+        ContextTasks.WhenAllAsync(
+            runtime
+                .AllGroups()
+                .Where(group => group.View.Membership.Contains(Self) && group.View.Removed is null)
+                .Select(group => LeaveAsync(group, timeout))
+        );
 
     /// <summary>Leaves all groups at shutdown, and records the outcome.</summary>
     internal async Task TryLeaveAsync(TimeSpan timeout)
@@ -33,7 +36,8 @@ internal sealed class Leaving(NodeRuntime runtime, LeaderRequests requests)
                 .Select(each => DescribeStay(each.Group, each.Failure!, left.Length > 1)),
         ];
         IEnumerable<GroupId> gone = left.Where(static each => each.Failure is null).Select(static each => each.Group);
-        Outcome = stays.Length == 0 ? $"{Self} has left its cluster."
+        Outcome =
+            stays.Length == 0 ? $"{Self} has left its cluster."
             : stays.Length == left.Length ? string.Join(" ", stays)
             : $"{Self} has left {string.Join(", ", gone)}. {string.Join(" ", stays)}";
     }
@@ -74,7 +78,13 @@ internal sealed class Leaving(NodeRuntime runtime, LeaderRequests requests)
         {
             var request = new MembersRequest(MembershipChange.None.Remove(Self));
             await requests.RequestAsync(
-                group, CallMethod.ChangeMembers, request.Encode(), timeout, hops: 0, CancellationToken.None);
+                group,
+                CallMethod.ChangeMembers,
+                request.Encode(),
+                timeout,
+                hops: 0,
+                CancellationToken.None
+            );
             return (group.Id, null);
         }
         catch (GraftException failure)

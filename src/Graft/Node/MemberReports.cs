@@ -19,8 +19,12 @@ internal sealed class MemberReports
     /// <param name="bytes">Provides the node's certificate.</param>
     /// <param name="vitals">The application's health report for this node, or null to use the default.</param>
     internal MemberReports(
-        NodeRuntime runtime, NodeNetwork network, NodeOptions options, INetwork bytes,
-        Func<ValueTask<NodeVitals>>? vitals)
+        NodeRuntime runtime,
+        NodeNetwork network,
+        NodeOptions options,
+        INetwork bytes,
+        Func<ValueTask<NodeVitals>>? vitals
+    )
     {
         (_runtime, _network, _options, _bytes) = (runtime, network, options, bytes);
         Vitals = vitals ?? DescribeSelfAsync;
@@ -37,7 +41,12 @@ internal sealed class MemberReports
     /// <summary>Sends a notification to the applications on all other members.</summary>
     /// <returns>The number of members that accepted it.</returns>
     internal async Task<int> NotifyAsync(
-        GroupId group, Membership members, ReadOnlyMemory<byte> what, TimeSpan patience, CancellationToken cancellation)
+        GroupId group,
+        Membership members,
+        ReadOnlyMemory<byte> what,
+        TimeSpan patience,
+        CancellationToken cancellation
+    )
     {
         List<Task<bool>> told = [];
         foreach (Member member in members.Members)
@@ -52,12 +61,24 @@ internal sealed class MemberReports
     }
 
     private async Task<bool> NotifyAsync(
-        GroupId group, NodeId node, ReadOnlyMemory<byte> what, TimeSpan patience, CancellationToken cancellation)
+        GroupId group,
+        NodeId node,
+        ReadOnlyMemory<byte> what,
+        TimeSpan patience,
+        CancellationToken cancellation
+    )
     {
         try
         {
             CallReply reply = await _network.Endpoint.CallAsync(
-                node, CallMethod.Tell, group, what, patience, hops: 0, cancellation);
+                node,
+                CallMethod.Tell,
+                group,
+                what,
+                patience,
+                hops: 0,
+                cancellation
+            );
             return reply.Status == ReplyStatus.Done;
         }
         catch (CallException)
@@ -68,7 +89,11 @@ internal sealed class MemberReports
 
     /// <summary>Queries all members concurrently.</summary>
     internal Task<MemberReport[]> QueryAsync(
-        GroupId group, Membership members, TimeSpan patience, CancellationToken cancellation)
+        GroupId group,
+        Membership members,
+        TimeSpan patience,
+        CancellationToken cancellation
+    )
     {
         List<Task<MemberReport>> asked = [];
         foreach (Member member in members.Members)
@@ -118,14 +143,25 @@ internal sealed class MemberReports
     }
 
     private async Task<MemberReport> QueryAsync(
-        GroupId id, NodeId node, TimeSpan patience, CancellationToken cancellation)
+        GroupId id,
+        NodeId node,
+        TimeSpan patience,
+        CancellationToken cancellation
+    )
     {
         Instant deadline = _runtime.Clock.Now + patience;
         GroupInfo? known = null;
         try
         {
             CallReply reply = await _network.Endpoint.CallAsync(
-                node, CallMethod.Describe, id, default, patience, hops: 0, cancellation);
+                node,
+                CallMethod.Describe,
+                id,
+                default,
+                patience,
+                hops: 0,
+                cancellation
+            );
             known = reply.Status == ReplyStatus.Done ? GroupInfo.TryRead(reply.Body.Span) : null;
             if (known is null or { IsDeleted: true })
             {
@@ -134,7 +170,14 @@ internal sealed class MemberReports
 
             TimeSpan left = WaitTime.Clamp(deadline - _runtime.Clock.Now);
             reply = await _network.Endpoint.CallAsync(
-                node, CallMethod.Vitals, id, default, left, hops: 0, cancellation);
+                node,
+                CallMethod.Vitals,
+                id,
+                default,
+                left,
+                hops: 0,
+                cancellation
+            );
             NodeVitals? vitals = reply.Status == ReplyStatus.Done ? NodeVitals.TryRead(reply.Body.Span) : null;
             return new MemberReport(node, known, vitals, null);
         }

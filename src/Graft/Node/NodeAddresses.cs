@@ -5,7 +5,11 @@ namespace Graft;
 
 /// <summary>Announces this node's address to its groups, and learns other nodes' addresses from them.</summary>
 internal sealed class NodeAddresses(
-    NodeRuntime runtime, NodeNetwork network, NodeOptions options, LeaderRequests requests)
+    NodeRuntime runtime,
+    NodeNetwork network,
+    NodeOptions options,
+    LeaderRequests requests
+)
 {
     // The groups that have this node's address, whether announced since this start or already known.
     private readonly SortedSet<GroupId> _announced = [];
@@ -30,8 +34,11 @@ internal sealed class NodeAddresses(
             network.Learn(node, address);
             runtime.Events?.SetName(node, text);
         }
-        else if (text.Length == 0 && !requests.IsRemoving(node)
-            && !Array.Exists(runtime.AllGroups(), group => group.View.Membership.Contains(node)))
+        else if (
+            text.Length == 0
+            && !requests.IsRemoving(node)
+            && !Array.Exists(runtime.AllGroups(), group => group.View.Membership.Contains(node))
+        )
         {
             network.Forget(node);
         }
@@ -77,7 +84,11 @@ internal sealed class NodeAddresses(
             try
             {
                 await group.ReadAsync(
-                    ReadConsistency.Linearizable, query: null, NodeMaintenance.QueryTimeout, stopping);
+                    ReadConsistency.Linearizable,
+                    query: null,
+                    NodeMaintenance.QueryTimeout,
+                    stopping
+                );
                 GroupInfo info = await group.DescribeAsync();
                 if (!info.Addresses.Any(row => row.Node == Self && IsAnnounced(row.Address, isRepeated)))
                 {
@@ -99,7 +110,8 @@ internal sealed class NodeAddresses(
     private bool IsAnnounced(string said, bool isRepeated)
     {
         (string name, string address) = NodeAddress.Divide(said);
-        return isRepeated ? address.Length > 0 && (options.Name is null || name.Length > 0)
+        return isRepeated
+            ? address.Length > 0 && (options.Name is null || name.Length > 0)
             : (options.Name is null ? address : said) == Announced;
     }
 }

@@ -11,7 +11,11 @@ internal static class NodeBootstrap
     /// <exception cref="FoundingRefusedException">An existing cluster has a member at this address.</exception>
     /// <exception cref="IOException">No node of the cluster to join responded in time.</exception>
     internal static async Task<NodeIdentity> RunAsync(
-        NodeOptions options, NodeSeams seams, SeededRandom random, CancellationToken cancellation)
+        NodeOptions options,
+        NodeSeams seams,
+        SeededRandom random,
+        CancellationToken cancellation
+    )
     {
         var node = new NodeId(random.NextUInt64());
         if (options.Found)
@@ -24,8 +28,9 @@ internal static class NodeBootstrap
         {
             throw new ArgumentException(
                 "The data directory is empty. Found: start a new cluster with this node. "
-                + "Join: the addresses of a cluster to join.",
-                nameof(options));
+                    + "Join: the addresses of a cluster to join.",
+                nameof(options)
+            );
         }
 
         return new NodeIdentity(await Joining.FindClusterAsync(options, seams, cancellation), node);
@@ -34,7 +39,11 @@ internal static class NodeBootstrap
     // A node that lost its disk would bootstrap a second cluster. Its old cluster keeps trying to reach it, so listen
     // for that first.
     private static async Task ListenForClusterAsync(
-        NodeOptions options, NodeSeams seams, NodeId node, CancellationToken cancellation)
+        NodeOptions options,
+        NodeSeams seams,
+        NodeId node,
+        CancellationToken cancellation
+    )
     {
         if (options.ForceNew || !FoundingWatch.IsWorthWhile(options.Listen, options.Advertised))
         {
@@ -42,8 +51,13 @@ internal static class NodeBootstrap
         }
 
         var limits = new EndpointOptions { Node = node, Incarnation = new Incarnation(1) };
-        Hello? member =
-            await FoundingWatch.ListenAsync(seams.Network, limits, options.Listen, seams.Time, cancellation);
+        Hello? member = await FoundingWatch.ListenAsync(
+            seams.Network,
+            limits,
+            options.Listen,
+            seams.Time,
+            cancellation
+        );
         if (member is not null)
         {
             throw new FoundingRefusedException(options.Advertised ?? options.Listen, member);

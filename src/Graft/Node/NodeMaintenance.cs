@@ -5,8 +5,16 @@ namespace Graft;
 
 /// <summary>A running node's background maintenance of its groups, addresses and links.</summary>
 internal sealed class NodeMaintenance(
-    NodeRuntime runtime, NodeNetwork network, NodeAddresses addresses, NodeRemovals removals, RemovalSearch search,
-    GroupJoins joins, GroupRequests requests, NodeOptions options, CancellationToken stopping)
+    NodeRuntime runtime,
+    NodeNetwork network,
+    NodeAddresses addresses,
+    NodeRemovals removals,
+    RemovalSearch search,
+    GroupJoins joins,
+    GroupRequests requests,
+    NodeOptions options,
+    CancellationToken stopping
+)
 {
     /// <summary>
     /// The interval between maintenance rounds. A node that was removed while offline has no other work anyway.
@@ -38,8 +46,13 @@ internal sealed class NodeMaintenance(
     // be joined now blocks nothing else.
     private async Task WatchAsync(GroupActor[] missing)
     {
-        Task joining = ContextTasks.WhenAllAsync(missing.Select(group => runtime.RunUntilStopAsync(
-            () => options.Found ? requests.CreateLateAsync(group, stopping) : joins.JoinLateAsync(group))));
+        Task joining = ContextTasks.WhenAllAsync(
+            missing.Select(group =>
+                runtime.RunUntilStopAsync(() =>
+                    options.Found ? requests.CreateLateAsync(group, stopping) : joins.JoinLateAsync(group)
+                )
+            )
+        );
         await runtime.RunUntilStopAsync(MaintainAsync);
         await joining;
         await joins.Arrived;
@@ -68,8 +81,7 @@ internal sealed class NodeMaintenance(
 
     // Used by a witness, whose state doesn't list the groups. Members that run an older version don't support this
     // query.
-    private async Task<IReadOnlyCollection<GroupId>?> QueryGroupsAsync(
-        GroupActor first, CancellationToken cancellation)
+    private async Task<IReadOnlyCollection<GroupId>?> QueryGroupsAsync(GroupActor first, CancellationToken cancellation)
     {
         bool isAnybodyKnown = false;
         foreach (Member member in first.View.Membership.Members.ToArray())
@@ -83,8 +95,14 @@ internal sealed class NodeMaintenance(
             try
             {
                 CallReply reply = await network.Endpoint.CallAsync(
-                    member.Id, CallMethod.ListGroups, GraftNode.DefaultGroup, default, QueryTimeout, hops: 0,
-                    cancellation);
+                    member.Id,
+                    CallMethod.ListGroups,
+                    GraftNode.DefaultGroup,
+                    default,
+                    QueryTimeout,
+                    hops: 0,
+                    cancellation
+                );
                 if (reply.Status == ReplyStatus.Done && GroupList.TryRead(reply.Body.Span) is { } groups)
                 {
                     return groups;

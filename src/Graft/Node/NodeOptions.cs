@@ -235,23 +235,42 @@ public sealed class NodeOptions
     public void Validate(bool hasDisk = false)
     {
         List<string> wrong = [];
-        Require(hasDisk || !string.IsNullOrWhiteSpace(DataDirectory), "DataDirectory: the directory for log and snapshots is required.");
-        Require(Advertised is null ? !Listen.IsAny : !Advertised.Value.IsAny, $"Advertised must say where other nodes reach this one: {Advertised ?? Listen} is every address of a machine, and so of theirs.");
-        Require(Name is null || NodeAddress.IsName(Name), $"Name ('{Name}') must have 1 to {NodeAddress.NameMax} letters, digits, dots, hyphens or underscores, and nothing else.");
+        Require(
+            hasDisk || !string.IsNullOrWhiteSpace(DataDirectory),
+            "DataDirectory: the directory for log and snapshots is required."
+        );
+        Require(
+            Advertised is null ? !Listen.IsAny : !Advertised.Value.IsAny,
+            $"Advertised must say where other nodes reach this one: {Advertised ?? Listen} is every address of a machine, and so of theirs."
+        );
+        Require(
+            Name is null || NodeAddress.IsName(Name),
+            $"Name ('{Name}') must have 1 to {NodeAddress.NameMax} letters, digits, dots, hyphens or underscores, and nothing else."
+        );
         Require(ClientConnectionsMax > 0, $"ClientConnectionsMax ({ClientConnectionsMax}) must be above zero.");
-        Require(ElectionTimeout >= TimeSpan.FromMilliseconds(50) && ElectionTimeout <= TimeSpan.FromMinutes(1), $"ElectionTimeout ({ElectionTimeout}) must lie between 50 ms and a minute.");
+        Require(
+            ElectionTimeout >= TimeSpan.FromMilliseconds(50) && ElectionTimeout <= TimeSpan.FromMinutes(1),
+            $"ElectionTimeout ({ElectionTimeout}) must lie between 50 ms and a minute."
+        );
         Require(DefaultTimeout > TimeSpan.Zero, $"DefaultTimeout ({DefaultTimeout}) must be above zero.");
         Require(OutagePatience >= TimeSpan.Zero, $"OutagePatience ({OutagePatience}) must not be below zero.");
         Require(JoinTimeout > TimeSpan.Zero, $"JoinTimeout ({JoinTimeout}) must be above zero.");
         Require(LeaveTimeout > TimeSpan.Zero, $"LeaveTimeout ({LeaveTimeout}) must be above zero.");
-        Require(CommandBytesMax is > 0 and <= 7 << 20, $"CommandBytesMax ({CommandBytesMax}) must lie between 1 and {7 << 20}: a command has to fit a message.");
-        Require(CommandBytesMax + 128 <= Math.Min(LogCacheBytes / 8, SegmentBytes / 4), $"CommandBytesMax ({CommandBytesMax}) must be at most an eighth of LogCacheBytes ({LogCacheBytes}) and a quarter of SegmentBytes ({SegmentBytes}).");
+        Require(
+            CommandBytesMax is > 0 and <= 7 << 20,
+            $"CommandBytesMax ({CommandBytesMax}) must lie between 1 and {7 << 20}: a command has to fit a message."
+        );
+        Require(
+            CommandBytesMax + 128 <= Math.Min(LogCacheBytes / 8, SegmentBytes / 4),
+            $"CommandBytesMax ({CommandBytesMax}) must be at most an eighth of LogCacheBytes ({LogCacheBytes}) and a quarter of SegmentBytes ({SegmentBytes})."
+        );
         Require(ClockBound > TimeSpan.Zero, $"ClockBound ({ClockBound}) must be above zero.");
         Require(SnapshotLogBytes > 0, $"SnapshotLogBytes ({SnapshotLogBytes}) must be above zero.");
         Require(CompareInterval >= TimeSpan.Zero, $"CompareInterval ({CompareInterval}) must not be below zero.");
         Require(
             Tls is not { AllowsPlain: true, RequiresClientCertificate: true },
-            "Tls: AllowsPlain and RequiresClientCertificate exclude each other. Who connects without TLS shows none.");
+            "Tls: AllowsPlain and RequiresClientCertificate exclude each other. Who connects without TLS shows none."
+        );
         Require(!Found || Join.Count == 0, "Found and Join exclude each other: a node founds a cluster or joins one.");
         if (wrong.Count > 0)
         {

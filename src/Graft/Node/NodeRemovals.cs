@@ -24,8 +24,8 @@ internal sealed class NodeRemovals(NodeRuntime runtime, IDisk disk)
     {
         lock (_gate)
         {
-            bool isKnown = _removedFrom.TryGetValue(removal.Group, out RemovedCall known)
-                && known.Index == removal.Index;
+            bool isKnown =
+                _removedFrom.TryGetValue(removal.Group, out RemovedCall known) && known.Index == removal.Index;
             _removedFrom[removal.Group] = new RemovedCall(removal.Index, ShallStop: false, removal.Successors);
             bool isGone = Array.TrueForAll(runtime.AllGroups(), IsNoMemberOf);
             if (!isKnown)
@@ -55,9 +55,17 @@ internal sealed class NodeRemovals(NodeRuntime runtime, IDisk disk)
     {
         lock (_gate)
         {
-            GroupId[] over = [.. _removedFrom.Where(row => runtime.Find(row.Key)?.View is { Leader: not null } view
-                && view.Membership.Contains(Self) && view.MembershipIndex > row.Value.Index
-                && view.MembershipIndex <= view.Commit).Select(static row => row.Key)];
+            GroupId[] over =
+            [
+                .. _removedFrom
+                    .Where(row =>
+                        runtime.Find(row.Key)?.View is { Leader: not null } view
+                        && view.Membership.Contains(Self)
+                        && view.MembershipIndex > row.Value.Index
+                        && view.MembershipIndex <= view.Commit
+                    )
+                    .Select(static row => row.Key),
+            ];
             if (over.Length > 0)
             {
                 Array.ForEach(over, group => _removedFrom.Remove(group));
@@ -74,8 +82,9 @@ internal sealed class NodeRemovals(NodeRuntime runtime, IDisk disk)
     {
         lock (_gate)
         {
-            SortedDictionary<GroupId, RemovedCall> noted =
-                Planted.RemovalForgotten ? [] : RemovalMarker.Read(disk, runtime.Identity);
+            SortedDictionary<GroupId, RemovedCall> noted = Planted.RemovalForgotten
+                ? []
+                : RemovalMarker.Read(disk, runtime.Identity);
             foreach ((GroupId group, RemovedCall removal) in noted)
             {
                 _removedFrom[group] = removal;

@@ -85,17 +85,24 @@ internal static class RemovalMarker
 
     private static SortedDictionary<GroupId, RemovedCall> Decode(ReadOnlySpan<byte> note, NodeIdentity identity)
     {
-        if (note.Length < HeaderSize + sizeof(uint) || !note.StartsWith(Magic)
+        if (
+            note.Length < HeaderSize + sizeof(uint)
+            || !note.StartsWith(Magic)
             || BinaryPrimitives.ReadUInt32LittleEndian(note[^sizeof(uint)..]) != Crc32C.Of(note[..^sizeof(uint)])
             || BinaryPrimitives.ReadUInt64LittleEndian(note[8..]) != identity.Cluster.Value
-            || BinaryPrimitives.ReadUInt64LittleEndian(note[16..]) != identity.Node.Value)
+            || BinaryPrimitives.ReadUInt64LittleEndian(note[16..]) != identity.Node.Value
+        )
         {
             return [];
         }
 
         SortedDictionary<GroupId, RemovedCall> removals = [];
         ReadOnlySpan<byte> rest = note[HeaderSize..^sizeof(uint)];
-        while (rest.Length >= RowHeaderSize && BinaryPrimitives.ReadInt32LittleEndian(rest[8..]) is >= 0 and int length && length <= rest.Length - RowHeaderSize)
+        while (
+            rest.Length >= RowHeaderSize
+            && BinaryPrimitives.ReadInt32LittleEndian(rest[8..]) is >= 0 and int length
+            && length <= rest.Length - RowHeaderSize
+        )
         {
             if (RemovedCall.TryRead(rest.Slice(RowHeaderSize, length), out RemovedCall removal))
             {

@@ -8,8 +8,13 @@ namespace Graft;
 /// sent the configuration that excludes it.
 /// </summary>
 internal sealed class RemovalSearch(
-    NodeRuntime runtime, NodeNetwork network, NodeAddresses addresses, GroupJoins joins, bool hasSeeds,
-    CancellationToken stopping)
+    NodeRuntime runtime,
+    NodeNetwork network,
+    NodeAddresses addresses,
+    GroupJoins joins,
+    bool hasSeeds,
+    CancellationToken stopping
+)
 {
     // The groups that had no leader at the last poll.
     private readonly SortedSet<GroupId> _leaderless = [];
@@ -40,8 +45,11 @@ internal sealed class RemovalSearch(
         // Query one group per round, however many there are.
         GroupActor[] held =
         [
-            .. runtime.AllGroups().Where(static group =>
-                group.Id != GraftNode.DefaultGroup && group.View is { IsWitness: true, Removed: null }),
+            .. runtime
+                .AllGroups()
+                .Where(static group =>
+                    group.Id != GraftNode.DefaultGroup && group.View is { IsWitness: true, Removed: null }
+                ),
         ];
         if (held.Length > 0)
         {
@@ -107,12 +115,19 @@ internal sealed class RemovalSearch(
 
     // Returns whether any node gave a conclusive response.
     private async Task<bool> QueryAsync(
-        GroupActor group, SortedSet<NodeId> asked, Queue<NodeId> left, CancellationToken cancellation)
+        GroupActor group,
+        SortedSet<NodeId> asked,
+        Queue<NodeId> left,
+        CancellationToken cancellation
+    )
     {
         while (left.TryDequeue(out NodeId node))
         {
-            if (network.AddressOf(node) is null || !asked.Add(node)
-                || await DescribeAsync(group.Id, node, cancellation) is not { } info)
+            if (
+                network.AddressOf(node) is null
+                || !asked.Add(node)
+                || await DescribeAsync(group.Id, node, cancellation) is not { } info
+            )
             {
                 continue;
             }
@@ -123,14 +138,18 @@ internal sealed class RemovalSearch(
                 return true;
             }
 
-            if (Planted.OldMembersBelieved
-                || Settles(info, node, Self, group.View.Membership, group.View.MembershipIndex))
+            if (
+                Planted.OldMembersBelieved
+                || Settles(info, node, Self, group.View.Membership, group.View.MembershipIndex)
+            )
             {
                 if (!info.Membership.Contains(Self))
                 {
                     group.OnRemoved(
-                        info.MembershipIndex, shallStop: false,
-                        [.. info.Addresses.Where(row => info.Membership.Contains(row.Node))]);
+                        info.MembershipIndex,
+                        shallStop: false,
+                        [.. info.Addresses.Where(row => info.Membership.Contains(row.Node))]
+                    );
                 }
 
                 return true;
@@ -155,7 +174,8 @@ internal sealed class RemovalSearch(
     /// responder's log. The leader's log always has.
     /// </remarks>
     internal static bool Settles(GroupInfo said, NodeId by, NodeId node, Membership own, LogIndex ownIndex) =>
-        said is { Leader: { } leader, IsChanging: false } && said.MembershipIndex >= ownIndex
+        said is { Leader: { } leader, IsChanging: false }
+        && said.MembershipIndex >= ownIndex
         && (leader == by || own.Contains(node) || said.Membership.Contains(node));
 
     private async Task<GroupInfo?> DescribeAsync(GroupId group, NodeId node, CancellationToken cancellation)
@@ -163,7 +183,14 @@ internal sealed class RemovalSearch(
         try
         {
             CallReply reply = await network.Endpoint.CallAsync(
-                node, CallMethod.Describe, group, default, NodeMaintenance.QueryTimeout, hops: 0, cancellation);
+                node,
+                CallMethod.Describe,
+                group,
+                default,
+                NodeMaintenance.QueryTimeout,
+                hops: 0,
+                cancellation
+            );
             return reply.Status == ReplyStatus.Done ? GroupInfo.TryRead(reply.Body.Span) : null;
         }
         catch (CallException)

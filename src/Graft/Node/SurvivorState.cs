@@ -15,7 +15,16 @@ namespace Graft;
 /// <param name="Membership">The configuration in effect on the node.</param>
 /// <param name="WhyNot">The reason that the group cannot be recovered from this node, or null if it can.</param>
 public sealed record SurvivorState(
-    ClusterId Cluster, NodeId Node, GroupId Group, Epoch Epoch, Term Term, EntryId Last, LogIndex Commit, Membership Membership, string? WhyNot)
+    ClusterId Cluster,
+    NodeId Node,
+    GroupId Group,
+    Epoch Epoch,
+    Term Term,
+    EntryId Last,
+    LogIndex Commit,
+    Membership Membership,
+    string? WhyNot
+)
 {
     /// <summary>
     /// Returns whether this node has every committed entry that <paramref name="other"/> knows of: its last term is

@@ -40,7 +40,12 @@ internal sealed class GroupMeters
             write.Trace = Trace();
         }
 
-        if (_node.WriteDuration.Enabled || _node.QueueDuration.Enabled || _node.CommitDuration.Enabled || write.Trace is not null)
+        if (
+            _node.WriteDuration.Enabled
+            || _node.QueueDuration.Enabled
+            || _node.CommitDuration.Enabled
+            || write.Trace is not null
+        )
         {
             (write.Meters, write.BegunAt) = (this, _time.GetTimestamp());
         }
@@ -107,7 +112,11 @@ internal sealed class GroupMeters
 
     internal void End(PendingRead read, Exception? why) =>
         _node.ReadDuration.RecordSafely(
-            Seconds(read.BegunAt, _time.GetTimestamp()), Tag, new("graft.read.level", Describe(read.Level)), new(Outcome, Describe(why, "answered")));
+            Seconds(read.BegunAt, _time.GetTimestamp()),
+            Tag,
+            new("graft.read.level", Describe(read.Level)),
+            new(Outcome, Describe(why, "answered"))
+        );
 
     /// <summary>Whether any listener needs commit times. If not, they are not tracked.</summary>
     internal bool WantsCommits => _node.CommitDuration.Enabled || Source.HasListeners();
@@ -136,25 +145,28 @@ internal sealed class GroupMeters
         return trace;
     }
 
-    private void AddEvent(Activity? trace, string stage) => trace?.AddEvent(new ActivityEvent(stage, _time.GetUtcNow()));
+    private void AddEvent(Activity? trace, string stage) =>
+        trace?.AddEvent(new ActivityEvent(stage, _time.GetUtcNow()));
 
     private double Seconds(long from, long until) => _time.GetElapsedTime(from, until).TotalSeconds;
 
-    private static string Describe(Exception? why, string success) => why switch
-    {
-        null => success,
-        RejectedException or ReadFailedException => "rejected",
-        OperationCanceledException => "cancelled",
-        UnknownOutcomeException or SessionExpiredException => "unknown",
-        _ => "failed",
-    };
+    private static string Describe(Exception? why, string success) =>
+        why switch
+        {
+            null => success,
+            RejectedException or ReadFailedException => "rejected",
+            OperationCanceledException => "cancelled",
+            UnknownOutcomeException or SessionExpiredException => "unknown",
+            _ => "failed",
+        };
 
-    private static string Describe(ReadConsistencyKind level) => level switch
-    {
-        ReadConsistencyKind.Linearizable => "linearizable",
-        ReadConsistencyKind.Lease => "lease",
-        ReadConsistencyKind.Bounded => "bounded",
-        ReadConsistencyKind.AtLeast => "at_least",
-        _ => "local",
-    };
+    private static string Describe(ReadConsistencyKind level) =>
+        level switch
+        {
+            ReadConsistencyKind.Linearizable => "linearizable",
+            ReadConsistencyKind.Lease => "lease",
+            ReadConsistencyKind.Bounded => "bounded",
+            ReadConsistencyKind.AtLeast => "at_least",
+            _ => "local",
+        };
 }

@@ -17,9 +17,19 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
     private object? _query;
     private int _isEnded;
 
-    internal PendingRead(ReadConsistency consistency, ReadOnlyMemory<byte>? query, Instant deadline, CancellationToken cancellation) =>
-        (Consistency, _query, Deadline, Cancellation, Level) =
-            (consistency, query, deadline, cancellation, consistency.Kind);
+    internal PendingRead(
+        ReadConsistency consistency,
+        ReadOnlyMemory<byte>? query,
+        Instant deadline,
+        CancellationToken cancellation
+    ) =>
+        (Consistency, _query, Deadline, Cancellation, Level) = (
+            consistency,
+            query,
+            deadline,
+            cancellation,
+            consistency.Kind
+        );
 
     internal ReadConsistency Consistency { get; }
 
@@ -78,7 +88,10 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
         if (Cancellation.CanBeCanceled)
         {
             _registration = Cancellation.UnsafeRegister(
-                static (read, token) => ((PendingRead)read!).TryFail(new OperationCanceledException("The read was cancelled.", token)), this);
+                static (read, token) =>
+                    ((PendingRead)read!).TryFail(new OperationCanceledException("The read was cancelled.", token)),
+                this
+            );
         }
     }
 
@@ -116,6 +129,9 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
     ValueTaskSourceStatus IValueTaskSource<QueryResult>.GetStatus(short token) => _source.GetStatus(token);
 
     void IValueTaskSource<QueryResult>.OnCompleted(
-        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
-        _source.OnCompleted(continuation, state, token, flags);
+        Action<object?> continuation,
+        object? state,
+        short token,
+        ValueTaskSourceOnCompletedFlags flags
+    ) => _source.OnCompleted(continuation, state, token, flags);
 }

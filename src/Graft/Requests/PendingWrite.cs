@@ -77,7 +77,13 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
 
     internal ValueTask<WriteResult> Task => new(this, _source.Version);
 
-    internal void Begin(WriteForm form, ReadOnlyMemory<byte> command, in WriteOptions options, Instant deadline, byte hops)
+    internal void Begin(
+        WriteForm form,
+        ReadOnlyMemory<byte> command,
+        in WriteOptions options,
+        Instant deadline,
+        byte hops
+    )
     {
         (Form, Command, Options, Deadline, Hops, Entry) = (form, command, options, deadline, hops, default);
         (IsInDoubt, _isEnded, _holders) = (false, 0, 2);
@@ -105,9 +111,15 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
         if (cancellation.CanBeCanceled)
         {
             _cancellation = cancellation.UnsafeRegister(
-                static (write, token) => ((PendingWrite)write!).TryFail(new OperationCanceledException(
-                    "The wait was cancelled. If the command had been handed to the log by then, it may take effect all the same.", token)),
-                this);
+                static (write, token) =>
+                    ((PendingWrite)write!).TryFail(
+                        new OperationCanceledException(
+                            "The wait was cancelled. If the command had been handed to the log by then, it may take effect all the same.",
+                            token
+                        )
+                    ),
+                this
+            );
         }
     }
 
@@ -178,6 +190,9 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     ValueTaskSourceStatus IValueTaskSource<WriteResult>.GetStatus(short token) => _source.GetStatus(token);
 
     void IValueTaskSource<WriteResult>.OnCompleted(
-        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
-        _source.OnCompleted(continuation, state, token, flags);
+        Action<object?> continuation,
+        object? state,
+        short token,
+        ValueTaskSourceOnCompletedFlags flags
+    ) => _source.OnCompleted(continuation, state, token, flags);
 }

@@ -25,59 +25,71 @@ internal sealed class NodeGauges
             ShowCounters(group);
             return group.View.Role == Role.Leader ? 1 : 0;
         });
-        Gauge(
-            "graft.group.led", "{group}",
-            "1 if this node knows who leads the group, else 0.",
-            static group => group.View.Leader is null ? 0 : 1);
+        Gauge("graft.group.led", "{group}", "1 if this node knows who leads the group, else 0.", static group =>
+            group.View.Leader is null ? 0 : 1
+        );
         Gauge("graft.group.term", "{term}", "The group's term.", static group => (long)group.View.Term.Value);
         Gauge(
-            "graft.group.missing_copies", "{copy}",
+            "graft.group.missing_copies",
+            "{copy}",
             "Missing full copies of the newest writes, because a witness has taken a member's place; only on the "
                 + "leader.",
-            static group => group.View.CopyShortage is { } shortage ? shortage.Wanted - shortage.Copies : 0);
+            static group => group.View.CopyShortage is { } shortage ? shortage.Wanted - shortage.Copies : 0
+        );
         Gauge(
-            "graft.log.commit", "{entry}",
+            "graft.log.commit",
+            "{entry}",
             "Index of the last log entry that this node knows to be committed.",
-            static group => (long)group.View.Commit.Value);
-        Gauge(
-            "graft.log.applied", "{entry}",
-            "Index of the last log entry that this node has applied.",
-            static group => (long)group.View.Applied.Value);
-        Gauge(
-            "graft.log.tail.size", "By", "Bytes of the log that are kept in memory.", static group => group.TailBytes);
-        Gauge(
-            "graft.write.queue.size", "By",
-            "Bytes of writes that wait for their place in the log.",
-            static group => group.QueuedBytes);
+            static group => (long)group.View.Commit.Value
+        );
+        Gauge("graft.log.applied", "{entry}", "Index of the last log entry that this node has applied.", static group =>
+            (long)group.View.Applied.Value
+        );
+        Gauge("graft.log.tail.size", "By", "Bytes of the log that are kept in memory.", static group =>
+            group.TailBytes
+        );
+        Gauge("graft.write.queue.size", "By", "Bytes of writes that wait for their place in the log.", static group =>
+            group.QueuedBytes
+        );
         _meters.Meter.CreateObservableGauge(
-            "graft.member.lag", MemberLags, "{entry}", "How many log entries a member is behind; only on the leader.");
+            "graft.member.lag",
+            MemberLags,
+            "{entry}",
+            "How many log entries a member is behind; only on the leader."
+        );
         _meters.Meter.CreateObservableGauge(
             "graft.link.connected",
             () => Links<long>(static link => link.IsConnected ? 1 : 0),
             "{link}",
-            "1 if this node is connected to the member, else 0.");
+            "1 if this node is connected to the member, else 0."
+        );
         _meters.Meter.CreateObservableGauge(
             "graft.link.queue.size",
             () => Links<long>(static link => link.QueuedBytes),
             "By",
-            "Bytes that wait to be sent to the member.");
+            "Bytes that wait to be sent to the member."
+        );
         _meters.Meter.CreateObservableGauge(
             "graft.link.round_trip",
             () => Links<double>(static link => link.RoundTrip?.TotalSeconds),
             "s",
-            "Round trip to the member; missing until there is one.");
+            "Round trip to the member; missing until there is one."
+        );
         _meters.Meter.CreateObservableGauge(
             "graft.certificate.remaining",
-            () => _meters.CertificateTime?.Invoke() is { } left
-                ? [new Measurement<double>(left.TotalSeconds)]
-                : Array.Empty<Measurement<double>>(),
+            () =>
+                _meters.CertificateTime?.Invoke() is { } left
+                    ? [new Measurement<double>(left.TotalSeconds)]
+                    : Array.Empty<Measurement<double>>(),
             "s",
-            "Time until the node's certificate or its authority expires; missing without TLS.");
+            "Time until the node's certificate or its authority expires; missing without TLS."
+        );
         _meters.Meter.CreateObservableCounter(
             "graft.link.drops",
             () => Links<long>(static link => link.Drops),
             "{message}",
-            "Messages to the member that were dropped. They are sent again.");
+            "Messages to the member that were dropped. They are sent again."
+        );
     }
 
     // Publish each counter at zero. A counter doesn't exist until it is first recorded, so an alert on increases would
@@ -86,8 +98,11 @@ internal sealed class NodeGauges
     {
         ReadOnlySpan<Counter<long>> counters =
         [
-            _meters.Overloads, _meters.Elections, _meters.LeaderChanges,
-            _meters.SnapshotsTaken, _meters.SnapshotsInstalled,
+            _meters.Overloads,
+            _meters.Elections,
+            _meters.LeaderChanges,
+            _meters.SnapshotsTaken,
+            _meters.SnapshotsInstalled,
         ];
         foreach (Counter<long> counter in counters)
         {
@@ -100,7 +115,8 @@ internal sealed class NodeGauges
             name,
             () => Array.ConvertAll(_groups(), group => new Measurement<long>(value(group), group.Meters.Tag)),
             unit,
-            description);
+            description
+        );
 
     private List<Measurement<long>> MemberLags()
     {
@@ -109,8 +125,13 @@ internal sealed class NodeGauges
         {
             foreach (MemberStatus member in group.PollMembers())
             {
-                lags.Add(new Measurement<long>(
-                    (long)member.Lag, group.Meters.Tag, new("graft.peer", member.Member.Id.ToString())));
+                lags.Add(
+                    new Measurement<long>(
+                        (long)member.Lag,
+                        group.Meters.Tag,
+                        new("graft.peer", member.Member.Id.ToString())
+                    )
+                );
             }
         }
 

@@ -103,7 +103,9 @@ internal sealed partial class NodeRuntime
         catch (DiskException failure)
         {
             Events?.Noted(
-                id, $"It was deleted, and its snapshots couldn't be; the next start tries again. {failure.Message}");
+                id,
+                $"It was deleted, and its snapshots couldn't be; the next start tries again. {failure.Message}"
+            );
         }
     }
 

@@ -22,8 +22,12 @@ internal sealed partial class NodeRuntime
     {
         lock (_gate)
         {
-            return [.. _groups.Values.Where(
-                group => _catalog.IsOlder(group.Id) && group.View.Membership.Members.IsEmpty && !group.IsStopped)];
+            return
+            [
+                .. _groups.Values.Where(group =>
+                    _catalog.IsOlder(group.Id) && group.View.Membership.Members.IsEmpty && !group.IsStopped
+                ),
+            ];
         }
     }
 
@@ -49,7 +53,10 @@ internal sealed partial class NodeRuntime
             }
 
             return Add(
-                id, known, _catalog.MayHaveLost(id) ? new RestoredState { Lost = Unknown } : RestoredState.Blank);
+                id,
+                known,
+                _catalog.MayHaveLost(id) ? new RestoredState { Lost = Unknown } : RestoredState.Blank
+            );
         }
     }
 
@@ -106,7 +113,8 @@ internal sealed partial class NodeRuntime
                 Events?.Noted(
                     id,
                     "The cluster has this group, and this program has no state machine for it: it counts as a "
-                    + "member that is away.");
+                        + "member that is away."
+                );
             }
         }
         catch (Exception bug) when (((INodeFailure)this).Report(this, bug))
@@ -127,20 +135,39 @@ internal sealed partial class NodeRuntime
             EntryBytesMax = EntryBytesMax,
             RestAfter = setup.ElectionTimeout * 4,
         };
-        RestoreRequest? restore = state.Snapshot is { } snapshot && setup.Machine is not IDiskStateMachine
-            ? new RestoreRequest(
-                snapshot.Last, new SnapshotContentReader(Snapshots.Open(id, snapshot.Last)),
-                state.HardState.Log == LogKind.HeadersOnly)
-            : null;
+        RestoreRequest? restore =
+            state.Snapshot is { } snapshot && setup.Machine is not IDiskStateMachine
+                ? new RestoreRequest(
+                    snapshot.Last,
+                    new SnapshotContentReader(Snapshots.Open(id, snapshot.Last)),
+                    state.HardState.Log == LogKind.HeadersOnly
+                )
+                : null;
         // A group that was just bootstrapped, or is new to this node, cannot have caused a crash.
-        LogIndex? crashedAt = _log.Recovery.WasClean || _bootstrapped.ContainsKey(id)
-            ? null
-            : state.Log is [.., var run] ? run.Last : state.Snapshot?.Last.Index;
+        LogIndex? crashedAt =
+            _log.Recovery.WasClean || _bootstrapped.ContainsKey(id) ? null
+            : state.Log is [.., var run] ? run.Last
+            : state.Snapshot?.Last.Index;
         var note = new ApplyCrashMarker(
-            _seams.Disk, id, ApplyCrashMarker.ProgramOf(setup.Machine), crashedAt, Clock.WallTicks);
+            _seams.Disk,
+            id,
+            ApplyCrashMarker.ProgramOf(setup.Machine),
+            crashedAt,
+            Clock.WallTicks
+        );
         var group = new GroupActor(
-            _services!, _random.Fork(), setup.Settings with { Group = id }, options, state, setup.Machine, note,
-            new DivergenceMarker(_seams.Disk, id));
+            _services!,
+            _random.Fork(),
+            setup.Settings with
+            {
+                Group = id,
+            },
+            options,
+            state,
+            setup.Machine,
+            note,
+            new DivergenceMarker(_seams.Disk, id)
+        );
         lock (_gate)
         {
             // Start the group under the lock, so that no one can find it unstarted.

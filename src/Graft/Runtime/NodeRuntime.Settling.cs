@@ -21,7 +21,9 @@ internal sealed partial class NodeRuntime
     /// </param>
     /// <param name="stopping">Cancels the operation.</param>
     internal async Task SettleGroupsAsync(
-        Func<GroupActor, CancellationToken, Task<IReadOnlyCollection<GroupId>?>> ask, CancellationToken stopping)
+        Func<GroupActor, CancellationToken, Task<IReadOnlyCollection<GroupId>?>> ask,
+        CancellationToken stopping
+    )
     {
         while (_log.Recovery.MayLackGroups && !Planted.MissingGroupsUnsettled)
         {
@@ -40,7 +42,10 @@ internal sealed partial class NodeRuntime
     /// </summary>
     /// <exception cref="ReadFailedException">The default group has no leader.</exception>
     internal async Task<IReadOnlyCollection<GroupId>> ListGroupsAsync(
-        GroupActor first, TimeSpan timeout, CancellationToken cancellation)
+        GroupActor first,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         await ReadGroupsAsync(first, timeout, cancellation);
         return _catalog.ListCreated(new LogIndex(ulong.MaxValue));
@@ -48,8 +53,10 @@ internal sealed partial class NodeRuntime
 
     // Any group that the log contained was created before this process started, so a linearizable read sees it.
     private async Task<IReadOnlyCollection<GroupId>?> FindLostAsync(
-        GroupActor first, Func<GroupActor, CancellationToken, Task<IReadOnlyCollection<GroupId>?>> ask,
-        CancellationToken stopping)
+        GroupActor first,
+        Func<GroupActor, CancellationToken, Task<IReadOnlyCollection<GroupId>?>> ask,
+        CancellationToken stopping
+    )
     {
         try
         {
@@ -65,7 +72,10 @@ internal sealed partial class NodeRuntime
 
     // Returns an upper bound on the index that was committed when this process started.
     private static async Task<LogIndex> ReadGroupsAsync(
-        GroupActor first, TimeSpan timeout, CancellationToken cancellation)
+        GroupActor first,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         await first.ReadAsync(ReadConsistency.Linearizable, query: null, timeout, cancellation);
         return await first.WaitForGroupsAsync();

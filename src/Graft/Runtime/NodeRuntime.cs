@@ -36,7 +36,12 @@ internal sealed partial class NodeRuntime : INodeFailure
     private Func<GroupId, GroupSetup?>? _setup;
 
     private NodeRuntime(
-        NodeSeams seams, NodeIdentity identity, WriteAheadLog log, int entryBytesMax, SnapshotStore snapshots)
+        NodeSeams seams,
+        NodeIdentity identity,
+        WriteAheadLog log,
+        int entryBytesMax,
+        SnapshotStore snapshots
+    )
     {
         (Identity, _seams, _log, EntryBytesMax, Snapshots) = (identity, seams, log, entryBytesMax, snapshots);
         _random = new SeededRandom(seams.Seed);
@@ -51,7 +56,8 @@ internal sealed partial class NodeRuntime : INodeFailure
         {
             _notes.Add(
                 "The clock of this system stands still while the machine sleeps. So no read rests on a lease or on "
-                + "its age: each is confirmed by a majority.");
+                    + "its age: each is confirmed by a majority."
+            );
         }
     }
 
@@ -90,7 +96,10 @@ internal sealed partial class NodeRuntime : INodeFailure
     /// Whether groups may be bootstrapped: the log has always been empty, or contains only bootstraps that were
     /// interrupted before any group was running.
     /// </summary>
-    internal bool MayBootstrap => !_log.Recovery.MayLackGroups && !_log.Recovery.IsDamaged && _bootstrapped.Count == 0
+    internal bool MayBootstrap =>
+        !_log.Recovery.MayLackGroups
+        && !_log.Recovery.IsDamaged
+        && _bootstrapped.Count == 0
         && _log.Recovery.Groups.All(IsBootstrapOnly);
 
     /// <summary>Messages for operators about this start.</summary>
@@ -134,11 +143,19 @@ internal sealed partial class NodeRuntime : INodeFailure
     /// </exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     internal static NodeRuntime Open(
-        NodeSeams seams, NodeIdentity? birth, string holder, long segmentBytes = 1 << 20, int cacheBytes = 1 << 20)
+        NodeSeams seams,
+        NodeIdentity? birth,
+        string holder,
+        long segmentBytes = 1 << 20,
+        int cacheBytes = 1 << 20
+    )
     {
-        NodeIdentity identity = FindIdentity(seams.Disk) ?? birth
+        NodeIdentity identity = FindIdentity(seams.Disk)
+            ?? birth
             ?? throw new ArgumentException(
-                "The data directory is empty, and nobody said whose it is to be.", nameof(birth));
+                "The data directory is empty, and nobody said whose it is to be.",
+                nameof(birth)
+            );
         var options = new LogOptions
         {
             Cluster = identity.Cluster,
@@ -169,8 +186,11 @@ internal sealed partial class NodeRuntime : INodeFailure
 
     // A node that joined has the same first entry, but with another node as the member.
     private bool IsBootstrapOnly(RecoveredGroup group) =>
-        group.Last == BootstrapEntry && group.Start.At == EntryId.Zero && group.Memberships is [var (_, encoded)]
-        && MembershipCodec.TryRead(encoded.Span, out Membership membership, out _) && membership.Members is [{ } only]
+        group.Last == BootstrapEntry
+        && group.Start.At == EntryId.Zero
+        && group.Memberships is [var (_, encoded)]
+        && MembershipCodec.TryRead(encoded.Span, out Membership membership, out _)
+        && membership.Members is [{ } only]
         && only.Id == Identity.Node;
 
     /// <summary>
@@ -209,8 +229,11 @@ internal sealed partial class NodeRuntime : INodeFailure
     /// <param name="entryMemoryMax">The maximum size of the entries that all groups together keep in memory.</param>
     internal void Start(
         IPeers peers,
-        Func<GroupId, GroupSetup?> setup, Action<GroupActor, PendingWrite>? forward = null,
-        Action<NodeId, string>? addressLearned = null, long entryMemoryMax = EntryMemory.DefaultBytesMax)
+        Func<GroupId, GroupSetup?> setup,
+        Action<GroupActor, PendingWrite>? forward = null,
+        Action<NodeId, string>? addressLearned = null,
+        long entryMemoryMax = EntryMemory.DefaultBytesMax
+    )
     {
         _setup = setup;
         Meters.LinkOf = peers.LinkOf;
@@ -228,10 +251,16 @@ internal sealed partial class NodeRuntime : INodeFailure
             restored.Add(group.Id, found.State);
         }
 
-        var options = new LogWriterOptions { OnFailed = ReportStorage, Watch = Flushes, Tell = NotifyDurable };
+        var options = new LogWriterOptions
+        {
+            OnFailed = ReportStorage,
+            Watch = Flushes,
+            Tell = NotifyDurable,
+        };
         var deadlines = new DeadlineQueue(Clock);
-        (Func<TimeSpan>, TimeProvider)? pace =
-            _seams is { Context: not null, FlushTime: { } time } ? (time, _seams.Time) : null;
+        (Func<TimeSpan>, TimeProvider)? pace = _seams is { Context: not null, FlushTime: { } time }
+            ? (time, _seams.Time)
+            : null;
         _services = new GroupServices
         {
             Scheduler = Scheduler,
@@ -300,7 +329,9 @@ internal sealed partial class NodeRuntime : INodeFailure
         // its log's tail.
         Epoch shared = AllGroups()
             .Where(group => group.View.Membership.Epoch == group.Epoch && group.View.Membership.Contains(node))
-            .Select(static group => group.Epoch).DefaultIfEmpty().MinBy(static epoch => epoch.Value);
+            .Select(static group => group.Epoch)
+            .DefaultIfEmpty()
+            .MinBy(static epoch => epoch.Value);
         return shared != Epoch.None ? shared : Epoch;
     }
 
@@ -463,24 +494,29 @@ internal sealed partial class NodeRuntime : INodeFailure
     void INodeFailure.ReportDivergence(GroupId group, string what) => Alarm(group, GroupAlarmKind.StatesDiffer, what);
 
     void INodeFailure.ReportDamage(GroupId group, LogIndex first, LogIndex last) =>
-        Fail(new InvalidDataException(
-            $"Entries {first} to {last} of {group} were durable here and can't be read any more. Start the node "
-                + "again: it then finds out what it lost, and gets it from the others."));
+        Fail(
+            new InvalidDataException(
+                $"Entries {first} to {last} of {group} were durable here and can't be read any more. Start the node "
+                    + "again: it then finds out what it lost, and gets it from the others."
+            )
+        );
 
     // All groups share the log. Each makes a final attempt to transfer leadership.
     public void ReportStorage(StorageFailedException failure)
     {
         if (_failed.TrySetResult(failure))
         {
-            Scheduler.Post(new Ending(() =>
-            {
-                foreach (GroupActor group in AllGroups())
+            Scheduler.Post(
+                new Ending(() =>
                 {
-                    group.StorageFailed(failure);
-                }
+                    foreach (GroupActor group in AllGroups())
+                    {
+                        group.StorageFailed(failure);
+                    }
 
-                Scheduler.Start(() => _ = EndSoonAsync($"The log of this node has failed. {failure.Message}"));
-            }));
+                    Scheduler.Start(() => _ = EndSoonAsync($"The log of this node has failed. {failure.Message}"));
+                })
+            );
         }
     }
 
@@ -513,10 +549,15 @@ internal sealed partial class NodeRuntime : INodeFailure
             foreach (StoredEntry entry in buffer.Entries)
             {
                 next = entry.Id.Index.Next;
-                if (entry is { Kind: EntryKind.Command, IsHeaderOnly: false }
+                if (
+                    entry is { Kind: EntryKind.Command, IsHeaderOnly: false }
                     && EntryEnvelope.TryRead(
-                        entry.Payload, out EntryEnvelope envelope, out ReadOnlyMemory<byte> command)
-                    && envelope.Form == WriteForm.Announce)
+                        entry.Payload,
+                        out EntryEnvelope envelope,
+                        out ReadOnlyMemory<byte> command
+                    )
+                    && envelope.Form == WriteForm.Announce
+                )
                 {
                     book.TryRecord(command.Span, out _, out _);
                 }
@@ -532,15 +573,14 @@ internal sealed partial class NodeRuntime : INodeFailure
     // A log that was opened on a full disk may exist only in the page cache, so none of it may be acknowledged.
     private void ProveLog()
     {
-        while (!_log.IsProven && _log.Maintain())
-        {
-        }
+        while (!_log.IsProven && _log.Maintain()) { }
 
         if (!_log.IsProven)
         {
             throw new IOException(
                 "The disk is full, so that the end of the log can't be made safe. Free some space and start the "
-                + "node again; nothing is lost.");
+                    + "node again; nothing is lost."
+            );
         }
     }
 

@@ -13,7 +13,8 @@ internal abstract class Actor : IThreadPoolWorkItem
     private int _isTaken;
     private int _isRequested;
 
-    private protected Actor(NodeScheduler scheduler, INodeFailure failure) => (_scheduler, _failure) = (scheduler, failure);
+    private protected Actor(NodeScheduler scheduler, INodeFailure failure) =>
+        (_scheduler, _failure) = (scheduler, failure);
 
     /// <summary>Schedules a turn. Thread-safe.</summary>
     internal void Schedule()
@@ -60,9 +61,7 @@ internal abstract class Actor : IThreadPoolWorkItem
     private protected abstract void RunTurn();
 
     /// <summary>Called once after a turn has failed, to fail any waiters.</summary>
-    private protected virtual void OnFailed(Exception bug)
-    {
-    }
+    private protected virtual void OnFailed(Exception bug) { }
 
     private void TakeIfIdle()
     {

@@ -29,8 +29,7 @@ internal sealed class DeadlineQueue : IDisposable
     internal DeadlineQueue(NodeClock clock)
     {
         _clock = clock;
-        _timer = NodeTimer.Create(
-            clock.Time, static queue => ((DeadlineQueue)queue!).OnTimer(), this, isBrief: true);
+        _timer = NodeTimer.Create(clock.Time, static queue => ((DeadlineQueue)queue!).OnTimer(), this, isBrief: true);
     }
 
     internal Instant Now => _clock.Now;
@@ -127,7 +126,10 @@ internal sealed class DeadlineQueue : IDisposable
         TimeSpan wait = at - _clock.Now + Slack;
 
         // Timers accept at most 49 days. If the timer fires early, nothing is due and it is rearmed.
-        wait = wait < TimeSpan.Zero ? TimeSpan.Zero : wait > WaitMax ? WaitMax : wait;
+        wait =
+            wait < TimeSpan.Zero ? TimeSpan.Zero
+            : wait > WaitMax ? WaitMax
+            : wait;
         _timer.Change(wait, Timeout.InfiniteTimeSpan);
     }
 }

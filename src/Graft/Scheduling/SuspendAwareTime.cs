@@ -26,7 +26,8 @@ public sealed partial class SuspendAwareTime : TimeProvider, ISuspendClock, IMac
 
     private readonly bool _isBootTime;
 
-    private SuspendAwareTime() => _isBootTime = (OperatingSystem.IsLinux() || OperatingSystem.IsMacOS()) && TryReadBootTime(out _);
+    private SuspendAwareTime() =>
+        _isBootTime = (OperatingSystem.IsLinux() || OperatingSystem.IsMacOS()) && TryReadBootTime(out _);
 
     /// <summary>Gets the shared instance.</summary>
     public static SuspendAwareTime Instance { get; } = new();
@@ -44,7 +45,8 @@ public sealed partial class SuspendAwareTime : TimeProvider, ISuspendClock, IMac
     /// Reads the monotonic clock. Its origin is arbitrary, so only the difference between two readings is meaningful.
     /// Thread-safe.
     /// </summary>
-    public override long GetTimestamp() => _isBootTime && TryReadBootTime(out long nanoseconds) ? nanoseconds : base.GetTimestamp();
+    public override long GetTimestamp() =>
+        _isBootTime && TryReadBootTime(out long nanoseconds) ? nanoseconds : base.GetTimestamp();
 
     private static bool TryReadBootTime(out long nanoseconds)
     {

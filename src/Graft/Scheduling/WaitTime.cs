@@ -11,5 +11,8 @@ internal static class WaitTime
     /// Returns a duration that is valid for a wait or call. It is always positive, even if the deadline has passed
     /// since it was checked.
     /// </summary>
-    internal static TimeSpan Clamp(TimeSpan left) => left > Max ? Max : left > Min ? left : Min;
+    internal static TimeSpan Clamp(TimeSpan left) =>
+        left > Max ? Max
+        : left > Min ? left
+        : Min;
 }

@@ -57,14 +57,21 @@ internal sealed class AddressBook
 
         // Validate the raw bytes: decoding can triple the size of invalid UTF-8, which would not fit in a snapshot.
         ReadOnlySpan<byte> text = announced[8..];
-        if (text.ContainsAnyExceptInRange((byte)'!', (byte)'~') || (_addresses.Count >= RowsMax && !_addresses.ContainsKey(node)))
+        if (
+            text.ContainsAnyExceptInRange((byte)'!', (byte)'~')
+            || (_addresses.Count >= RowsMax && !_addresses.ContainsKey(node))
+        )
         {
             return false;
         }
 
         address = Encoding.ASCII.GetString(text);
         (string name, string _) = NodeAddress.Divide(_addresses.GetValueOrDefault(node, ""));
-        if (name.Length > 0 && !address.Contains('@', StringComparison.Ordinal) && name.Length + 1 + address.Length <= AddressBytesMax)
+        if (
+            name.Length > 0
+            && !address.Contains('@', StringComparison.Ordinal)
+            && name.Length + 1 + address.Length <= AddressBytesMax
+        )
         {
             address = $"{name}@{address}";
         }
@@ -118,7 +125,9 @@ internal sealed class AddressBook
                 return false;
             }
 
-            _addresses[new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(bytes))] = Encoding.UTF8.GetString(bytes.Slice(RowHeaderSize, bytes[8]));
+            _addresses[new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(bytes))] = Encoding.UTF8.GetString(
+                bytes.Slice(RowHeaderSize, bytes[8])
+            );
             bytes = bytes[(RowHeaderSize + bytes[8])..];
         }
 

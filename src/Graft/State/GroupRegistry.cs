@@ -92,7 +92,8 @@ internal sealed class GroupRegistry
     /// <returns>False if the command is invalid or the group never existed.</returns>
     internal bool TryDelete(ReadOnlySpan<byte> command, out GroupId group)
     {
-        group = command.Length == sizeof(ulong) ? new GroupId(BinaryPrimitives.ReadUInt64LittleEndian(command)) : default;
+        group =
+            command.Length == sizeof(ulong) ? new GroupId(BinaryPrimitives.ReadUInt64LittleEndian(command)) : default;
         if (command.Length != sizeof(ulong) || !_groups.TryGetValue(group, out Membership? members))
         {
             return false;
@@ -111,7 +112,8 @@ internal sealed class GroupRegistry
         return isRead;
     }
 
-    internal byte[]? RowOf(GroupId group) => _groups.TryGetValue(group, out Membership? members) ? Encode(group, members)[8..] : null;
+    internal byte[]? RowOf(GroupId group) =>
+        _groups.TryGetValue(group, out Membership? members) ? Encode(group, members)[8..] : null;
 
     internal void Write(Span<byte> into)
     {
@@ -139,8 +141,14 @@ internal sealed class GroupRegistry
         bytes = bytes[4..];
         for (int i = 0; i < count; i++)
         {
-            int length = bytes.Length < RowHeaderSize ? int.MaxValue : RowHeaderSize + BinaryPrimitives.ReadUInt16LittleEndian(bytes[8..]);
-            if (bytes.Length < length || !TryPut(new GroupId(BinaryPrimitives.ReadUInt64LittleEndian(bytes)), bytes[RowHeaderSize..length]))
+            int length =
+                bytes.Length < RowHeaderSize
+                    ? int.MaxValue
+                    : RowHeaderSize + BinaryPrimitives.ReadUInt16LittleEndian(bytes[8..]);
+            if (
+                bytes.Length < length
+                || !TryPut(new GroupId(BinaryPrimitives.ReadUInt64LittleEndian(bytes)), bytes[RowHeaderSize..length])
+            )
             {
                 Clear();
                 return false;
@@ -160,5 +168,6 @@ internal sealed class GroupRegistry
 
     private static bool TryReadMembers(ReadOnlySpan<byte> bytes, out Membership members, bool mayBeNobody = false) =>
         MembershipCodec.TryRead(bytes, out members, out _)
-        && (members.IncomingVoters.Length > 0 || (mayBeNobody && members.Members.IsEmpty)) && !members.IsJoint;
+        && (members.IncomingVoters.Length > 0 || (mayBeNobody && members.Members.IsEmpty))
+        && !members.IsJoint;
 }

@@ -93,7 +93,11 @@ internal sealed class SessionTable
     {
         ulong[] idle =
         [
-            .. _byExpiry.Select(row => (_sessions[row.Id].LastUsed, row.Id)).Order().Take(DroppedAtOnce).Select(static row => row.Id),
+            .. _byExpiry
+                .Select(row => (_sessions[row.Id].LastUsed, row.Id))
+                .Order()
+                .Take(DroppedAtOnce)
+                .Select(static row => row.Id),
         ];
         foreach (ulong id in idle)
         {
@@ -173,7 +177,14 @@ internal sealed class SessionTable
             return SessionVerdict.Fenced;
         }
 
-        session.Answers.Add(envelope.Sequence, new SessionAnswer(index, default, envelope.Form == WriteForm.Fence ? CachedResponseState.Fenced : CachedResponseState.Kept));
+        session.Answers.Add(
+            envelope.Sequence,
+            new SessionAnswer(
+                index,
+                default,
+                envelope.Form == WriteForm.Fence ? CachedResponseState.Fenced : CachedResponseState.Kept
+            )
+        );
         Rows?.MarkChanged(new StateKey(StateRowKind.Answer, session.Id, envelope.Sequence));
         if (session.Answers.Count > AnswersMax)
         {
@@ -189,11 +200,18 @@ internal sealed class SessionTable
     /// </summary>
     internal void Record(ulong id, ulong sequence, ReadOnlyMemory<byte> answer)
     {
-        if (_sessions.TryGetValue(id, out Session? session) && session.Answers.TryGetValue(sequence, out SessionAnswer place))
+        if (
+            _sessions.TryGetValue(id, out Session? session)
+            && session.Answers.TryGetValue(sequence, out SessionAnswer place)
+        )
         {
             bool isTooLarge = answer.Length > AnswerMax;
             answer = isTooLarge ? default : answer;
-            session.Answers[sequence] = place with { Answer = answer, Fate = isTooLarge ? CachedResponseState.TooLarge : place.Fate };
+            session.Answers[sequence] = place with
+            {
+                Answer = answer,
+                Fate = isTooLarge ? CachedResponseState.TooLarge : place.Fate,
+            };
             Rows?.MarkChanged(new StateKey(StateRowKind.Answer, id, sequence));
             session.AnswerBytes += answer.Length;
             _answerBytes += answer.Length;
@@ -300,7 +318,10 @@ internal sealed class SessionTable
             return false;
         }
 
-        var session = new Session(BinaryPrimitives.ReadUInt64LittleEndian(bytes), BinaryPrimitives.ReadInt64LittleEndian(bytes[24..]))
+        var session = new Session(
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes),
+            BinaryPrimitives.ReadInt64LittleEndian(bytes[24..])
+        )
         {
             LastUsed = Planted.SessionsYoungAfterSnapshot ? Clock : BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]),
             Floor = BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]),
@@ -321,7 +342,10 @@ internal sealed class SessionTable
             }
 
             var answer = new SessionAnswer(
-                new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..])), bytes.Slice(AnswerHead, length).ToArray(), (CachedResponseState)bytes[16]);
+                new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..])),
+                bytes.Slice(AnswerHead, length).ToArray(),
+                (CachedResponseState)bytes[16]
+            );
             if (!session.Answers.TryAdd(BinaryPrimitives.ReadUInt64LittleEndian(bytes), answer))
             {
                 return false;
@@ -332,7 +356,9 @@ internal sealed class SessionTable
         }
 
         _answerBytes += session.AnswerBytes;
-        return answers >= 0 && _sessions.TryAdd(session.Id, session) && OrderOf(session).Add((session.Expires, session.Id));
+        return answers >= 0
+            && _sessions.TryAdd(session.Id, session)
+            && OrderOf(session).Add((session.Expires, session.Id));
     }
 
     /// <summary>Resumes the session clock from the value that an earlier process stored.</summary>
@@ -398,7 +424,9 @@ internal sealed class SessionTable
                 LastUsed = BinaryPrimitives.ReadInt64LittleEndian(bytes),
                 Floor = BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]),
             };
-            return opened.Lifetime >= 0 && _sessions.TryAdd(opened.Id, opened) && OrderOf(opened).Add((opened.Expires, opened.Id));
+            return opened.Lifetime >= 0
+                && _sessions.TryAdd(opened.Id, opened)
+                && OrderOf(opened).Add((opened.Expires, opened.Id));
         }
 
         if (bytes.Length < AnswerRowHead || !_sessions.TryGetValue(key.Owner, out Session? session))
@@ -407,7 +435,10 @@ internal sealed class SessionTable
         }
 
         var answer = new SessionAnswer(
-            new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes)), bytes[AnswerRowHead..].ToArray(), (CachedResponseState)bytes[8]);
+            new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes)),
+            bytes[AnswerRowHead..].ToArray(),
+            (CachedResponseState)bytes[8]
+        );
         session.AnswerBytes += answer.Answer.Length;
         _answerBytes += answer.Answer.Length;
         return session.Answers.TryAdd(key.Number, answer);
@@ -426,7 +457,9 @@ internal sealed class SessionTable
     private void Advance(long clock)
     {
         Clock = Math.Max(Clock, clock);
-        foreach (SortedSet<(long Expires, ulong Id)> order in (ReadOnlySpan<SortedSet<(long, ulong)>>)[_byExpiry, _singles])
+        foreach (
+            SortedSet<(long Expires, ulong Id)> order in (ReadOnlySpan<SortedSet<(long, ulong)>>)[_byExpiry, _singles]
+        )
         {
             while (order.Count > 0 && order.Min.Expires < Clock)
             {
@@ -441,7 +474,12 @@ internal sealed class SessionTable
     private bool TryBeginSingle(in EntryEnvelope envelope)
     {
         long until = unchecked((long)envelope.Sequence);
-        if (!SingleWrite.Is(envelope.Session) || until < Clock || until - Clock > SingleWrite.LifetimeMax.Ticks || _singles.Count >= SinglesMax)
+        if (
+            !SingleWrite.Is(envelope.Session)
+            || until < Clock
+            || until - Clock > SingleWrite.LifetimeMax.Ticks
+            || _singles.Count >= SinglesMax
+        )
         {
             return false;
         }

@@ -24,7 +24,8 @@ internal sealed class SkippedEntrySet
     internal bool Contains(LogIndex entry) => _entries.Count > 0 && _entries.Contains(entry);
 
     /// <summary>Returns the last skipped entry at or below an index, or zero if there is none.</summary>
-    internal LogIndex LastUpTo(LogIndex index) => _entries.Count == 0 ? LogIndex.Zero : _entries.GetViewBetween(LogIndex.Zero, index).Max;
+    internal LogIndex LastUpTo(LogIndex index) =>
+        _entries.Count == 0 ? LogIndex.Zero : _entries.GetViewBetween(LogIndex.Zero, index).Max;
 
     internal void Clear() => _entries.Clear();
 
@@ -47,7 +48,9 @@ internal sealed class SkippedEntrySet
         int count = BinaryPrimitives.ReadInt32LittleEndian(word);
         if (count is < 0 or > EntriesMax)
         {
-            throw new InvalidDataException($"The snapshot's state speaks of {count} entries that were passed over; at most {EntriesMax} were expected.");
+            throw new InvalidDataException(
+                $"The snapshot's state speaks of {count} entries that were passed over; at most {EntriesMax} were expected."
+            );
         }
 
         _entries.Clear();

@@ -11,8 +11,10 @@ namespace Graft;
 internal readonly record struct StateKey(StateRowKind Kind, ulong Owner = 0, ulong Number = 0)
 {
     /// <summary>Orders keys in the same way as their encoded bytes.</summary>
-    internal static Comparer<StateKey> Order { get; } = Comparer<StateKey>.Create(
-        static (one, other) => (one.Kind, one.Owner, one.Number).CompareTo((other.Kind, other.Owner, other.Number)));
+    internal static Comparer<StateKey> Order { get; } =
+        Comparer<StateKey>.Create(
+            static (one, other) => (one.Kind, one.Owner, one.Number).CompareTo((other.Kind, other.Owner, other.Number))
+        );
 
     internal byte[] ToBytes()
     {
@@ -34,7 +36,11 @@ internal readonly record struct StateKey(StateRowKind Kind, ulong Owner = 0, ulo
     internal static bool TryRead(ReadOnlySpan<byte> bytes, out StateKey key)
     {
         key = default;
-        if (bytes.IsEmpty || bytes[0] is < (byte)StateRowKind.Head or > (byte)StateRowKind.Skip || bytes.Length != LengthOf((StateRowKind)bytes[0]))
+        if (
+            bytes.IsEmpty
+            || bytes[0] is < (byte)StateRowKind.Head or > (byte)StateRowKind.Skip
+            || bytes.Length != LengthOf((StateRowKind)bytes[0])
+        )
         {
             return false;
         }
@@ -42,14 +48,16 @@ internal readonly record struct StateKey(StateRowKind Kind, ulong Owner = 0, ulo
         key = new StateKey(
             (StateRowKind)bytes[0],
             bytes.Length > 1 ? BinaryPrimitives.ReadUInt64BigEndian(bytes[1..]) : 0,
-            bytes.Length > 9 ? BinaryPrimitives.ReadUInt64BigEndian(bytes[9..]) : 0);
+            bytes.Length > 9 ? BinaryPrimitives.ReadUInt64BigEndian(bytes[9..]) : 0
+        );
         return true;
     }
 
-    private static int LengthOf(StateRowKind kind) => kind switch
-    {
-        StateRowKind.Head => 1,
-        StateRowKind.Answer => 17,
-        _ => 9,
-    };
+    private static int LengthOf(StateRowKind kind) =>
+        kind switch
+        {
+            StateRowKind.Head => 1,
+            StateRowKind.Answer => 17,
+            _ => 9,
+        };
 }

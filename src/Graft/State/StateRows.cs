@@ -171,9 +171,13 @@ internal sealed class StateRows(SystemState state, MachineContext context)
         }
 
         state.Begin(
-            BinaryPrimitives.ReadInt64LittleEndian(bytes[36..]), BinaryPrimitives.ReadInt64LittleEndian(bytes[44..]));
+            BinaryPrimitives.ReadInt64LittleEndian(bytes[36..]),
+            BinaryPrimitives.ReadInt64LittleEndian(bytes[44..])
+        );
         return EntryId.Of(
-            BinaryPrimitives.ReadUInt64LittleEndian(bytes[20..]), BinaryPrimitives.ReadUInt64LittleEndian(bytes[28..]));
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes[20..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes[28..])
+        );
     }
 
     private static void Require(bool isRead, StateKey key)

@@ -67,8 +67,10 @@ internal sealed class SystemState
     /// Returns <see cref="AppliedAt.Clock"/> for a command with the given leader time. Call after
     /// <see cref="Advance"/>.
     /// </summary>
-    internal DateTimeOffset ClockOf(long wallTicks) => DateTimeOffset.UnixEpoch.AddTicks(
-        WallTicks - wallTicks > CorrectionMin.Ticks ? Math.Max(0, wallTicks) : WallTicks);
+    internal DateTimeOffset ClockOf(long wallTicks) =>
+        DateTimeOffset.UnixEpoch.AddTicks(
+            WallTicks - wallTicks > CorrectionMin.Ticks ? Math.Max(0, wallTicks) : WallTicks
+        );
 
     internal byte[] Encode()
     {
@@ -109,7 +111,8 @@ internal sealed class SystemState
         if (version is 0 or > Version)
         {
             throw new InvalidDataException(
-                $"The snapshot's state has version {version}; this program reads versions up to {Version}.");
+                $"The snapshot's state has version {version}; this program reads versions up to {Version}."
+            );
         }
 
         int groups = 0;
@@ -121,24 +124,32 @@ internal sealed class SystemState
         }
 
         // Check the lengths against the actual size, so that a bad length cannot cause a large allocation.
-        if (addresses < 0 || sessions < 0 || groups < 0
-            || sessions > content.Length - (hasGroups ? HeaderSize : OldHeaderSize) - addresses - groups)
+        if (
+            addresses < 0
+            || sessions < 0
+            || groups < 0
+            || sessions > content.Length - (hasGroups ? HeaderSize : OldHeaderSize) - addresses - groups
+        )
         {
             throw new InvalidDataException(
                 $"The snapshot's state speaks of {addresses}, {sessions} and {groups} bytes, and the snapshot has "
-                    + $"{content.Length}.");
+                    + $"{content.Length}."
+            );
         }
 
         WallTicks = Planted.TimeNotInSnapshot ? 0 : BinaryPrimitives.ReadInt64LittleEndian(head[4..]);
         byte[] body = new byte[addresses + sessions + groups];
         content.ReadExactly(body);
         Span<byte> rest = body.AsSpan(addresses);
-        if (!Addresses.TryRead(body.AsSpan(0, addresses))
+        if (
+            !Addresses.TryRead(body.AsSpan(0, addresses))
             || !Sessions.TryRead(rest[..(int)sessions])
-            || (hasGroups && !Groups.TryRead(rest[(int)sessions..])))
+            || (hasGroups && !Groups.TryRead(rest[(int)sessions..]))
+        )
         {
             throw new InvalidDataException(
-                "The snapshot's sessions, addresses or groups don't parse, though its checksums are right.");
+                "The snapshot's sessions, addresses or groups don't parse, though its checksums are right."
+            );
         }
 
         Skips.Clear();
@@ -147,7 +158,8 @@ internal sealed class SystemState
             Skips.Read(content);
         }
 
-        _ = (Planted.SessionsNotInSnapshot && Sessions.TryRead(default))
+        _ =
+            (Planted.SessionsNotInSnapshot && Sessions.TryRead(default))
             || (Planted.AddressesNotInSnapshot && Addresses.TryRead(default))
             || (Planted.GroupsNotInSnapshot && Groups.TryRead(default));
     }

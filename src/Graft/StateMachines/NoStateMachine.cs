@@ -53,8 +53,6 @@ internal sealed class NoStateMachine : IStateMachine, ICommandGate
         public ValueTask WriteAsync(Stream image, CancellationToken cancellation) =>
             image.WriteAsync(Mark, cancellation);
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

@@ -31,9 +31,7 @@ public static class StateDigest
     {
         public ValueTask<UInt128> ComputeAsync(CancellationToken cancellation) => ValueTask.FromResult(value);
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 
     private sealed class ImageDigest(IStateImage image) : IStateDigest

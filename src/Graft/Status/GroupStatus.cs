@@ -135,7 +135,12 @@ public sealed record GroupStatus
     /// Gets whether this node can serve the group: a leader is known, and the state machine is running and lags the
     /// known commit index by at most a thousand entries.
     /// </summary>
-    public bool IsReady => Raft is not null && Leader is not null && Removed is null && Disk.Failure is null && !Raft.IsRepairing
+    public bool IsReady =>
+        Raft is not null
+        && Leader is not null
+        && Removed is null
+        && Disk.Failure is null
+        && !Raft.IsRepairing
         && (IsWitness || (Halted is null && !IsRestoring && ApplyLag <= StatusExplanation.ApplyLagMax));
 
     /// <summary>

@@ -11,4 +11,11 @@ namespace Graft;
 /// <param name="Session">The entry's session, or zero if it has none.</param>
 /// <param name="Sequence">The sequence number in that session.</param>
 /// <param name="Command">The command for the state machine. Empty for other kinds of entries.</param>
-public sealed record LogLine(EntryId Id, string Kind, DateTimeOffset? Time, ulong Session, ulong Sequence, ReadOnlyMemory<byte> Command);
+public sealed record LogLine(
+    EntryId Id,
+    string Kind,
+    DateTimeOffset? Time,
+    ulong Session,
+    ulong Sequence,
+    ReadOnlyMemory<byte> Command
+);

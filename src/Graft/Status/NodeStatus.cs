@@ -37,6 +37,9 @@ public sealed record NodeStatus
     public string Explain()
     {
         IEnumerable<string> groups = Groups.Select(static group => $"{group.Group}: {group.Explain()}");
-        return string.Join(Environment.NewLine, Failure is { } failure ? groups.Prepend(StatusExplanation.Of(Node, failure)) : groups);
+        return string.Join(
+            Environment.NewLine,
+            Failure is { } failure ? groups.Prepend(StatusExplanation.Of(Node, failure)) : groups
+        );
     }
 }

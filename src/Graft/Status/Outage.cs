@@ -27,7 +27,10 @@ internal static class Outage
         foreach (NodeId voter in voters)
         {
             // A voter that hasn't been tried yet may be reachable.
-            lost += status.Peers.FirstOrDefault(peer => peer.Node == voter) is { Link: { IsConnected: false, LastError.Length: > 0 } } ? 1 : 0;
+            lost += status.Peers.FirstOrDefault(peer => peer.Node == voter)
+                is { Link: { IsConnected: false, LastError.Length: > 0 } }
+                ? 1
+                : 0;
         }
 
         return lost;

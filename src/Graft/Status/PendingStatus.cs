@@ -10,4 +10,10 @@ namespace Graft;
 /// <param name="ReadsUnconfirmed">The number of reads waiting for confirmation by a quorum.</param>
 /// <param name="ReadsUnapplied">The number of reads waiting for an entry to be applied.</param>
 public sealed record PendingStatus(
-    int WritesAppended, int WritesHeld, long QueuedBytes, long QueuedBytesMax, int ReadsUnconfirmed, int ReadsUnapplied);
+    int WritesAppended,
+    int WritesHeld,
+    long QueuedBytes,
+    long QueuedBytesMax,
+    int ReadsUnconfirmed,
+    int ReadsUnapplied
+);

@@ -38,7 +38,9 @@ internal static class StatusExplanation
     private static IEnumerable<string> OfLeadership(GroupStatus status)
     {
         string[] protocol = status.Raft is { } raft ? [raft.Explain()] : [];
-        return OfQuorum(status) is { } lost ? [lost, .. OfPeers(status), .. protocol] : [.. protocol, .. OfPeers(status)];
+        return OfQuorum(status) is { } lost
+            ? [lost, .. OfPeers(status), .. protocol]
+            : [.. protocol, .. OfPeers(status)];
     }
 
     private static IEnumerable<string> OfDamage(GroupStatus status)
@@ -53,7 +55,10 @@ internal static class StatusExplanation
             yield return $"The state machine applies nothing further here; the node still votes. {halted.Message}";
         }
 
-        if (status.Divergence is { } divergence && status.Halted?.Message.Contains(divergence, StringComparison.Ordinal) != true)
+        if (
+            status.Divergence is { } divergence
+            && status.Halted?.Message.Contains(divergence, StringComparison.Ordinal) != true
+        )
         {
             yield return divergence;
         }
@@ -67,15 +72,16 @@ internal static class StatusExplanation
         {
             yield return string.Create(
                 CultureInfo.InvariantCulture,
-                $"The wall clock of {status.Node} is {status.ClockExcess.TotalSeconds:0} s ahead of those of most voters: it leaves leading to others. Set the clock.");
+                $"The wall clock of {status.Node} is {status.ClockExcess.TotalSeconds:0} s ahead of those of most voters: it leaves leading to others. Set the clock."
+            );
         }
 
         if (status.LogTimeExcess > TimeSpan.Zero)
         {
             yield return string.Create(
                 CultureInfo.InvariantCulture,
-                $"The time that commands are told is {status.LogTimeExcess.TotalSeconds:0} s ahead of the clocks, because ")
-                + "the clock of a leader was ahead once. It goes on at half the pace until the clocks have caught up.";
+                $"The time that commands are told is {status.LogTimeExcess.TotalSeconds:0} s ahead of the clocks, because "
+            ) + "the clock of a leader was ahead once. It goes on at half the pace until the clocks have caught up.";
         }
 
         if (status.Disk.IsFull)
@@ -86,10 +92,14 @@ internal static class StatusExplanation
     }
 
     private static string? OfQuorum(GroupStatus status) =>
-        status is { Raft.Leader: null, Removed: null } && CountReachable(status) is var (reachable, voters) && voters > 0 && reachable <= voters / 2
+        status is { Raft.Leader: null, Removed: null }
+        && CountReachable(status) is var (reachable, voters)
+        && voters > 0
+        && reachable <= voters / 2
             ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"{reachable} of {voters} voters can be reached from here and reach this node, itself included: too few to elect anybody. Start the others, or mend the network.")
+                $"{reachable} of {voters} voters can be reached from here and reach this node, itself included: too few to elect anybody. Start the others, or mend the network."
+            )
             : null;
 
     private static IEnumerable<string> OfPeers(GroupStatus status)
@@ -119,7 +129,9 @@ internal static class StatusExplanation
             else if (link.QueuedBytes > LinkQueueMax)
             {
                 yield return string.Create(
-                    CultureInfo.InvariantCulture, $"{link.QueuedBytes} bytes wait to be sent to {peer.Node}: the network is slower than the writes.");
+                    CultureInfo.InvariantCulture,
+                    $"{link.QueuedBytes} bytes wait to be sent to {peer.Node}: the network is slower than the writes."
+                );
             }
 
             if (LacksInboundLink(status, peer))
@@ -144,20 +156,26 @@ internal static class StatusExplanation
         else if (status is { ApplyLag: > ApplyLagMax, Halted: null, IsWitness: false })
         {
             yield return string.Create(
-                CultureInfo.InvariantCulture, $"{status.ApplyLag} committed entries aren't applied yet: the state machine is slower than the writes.");
+                CultureInfo.InvariantCulture,
+                $"{status.ApplyLag} committed entries aren't applied yet: the state machine is slower than the writes."
+            );
         }
 
         PendingStatus pending = status.Pending;
         if (pending.WritesHeld > 0)
         {
-            yield return string.Create(CultureInfo.InvariantCulture, $"Writes that wait for a leader: {pending.WritesHeld}.");
+            yield return string.Create(
+                CultureInfo.InvariantCulture,
+                $"Writes that wait for a leader: {pending.WritesHeld}."
+            );
         }
 
         if (pending.QueuedBytes > pending.QueuedBytesMax / 2)
         {
             yield return string.Create(
                 CultureInfo.InvariantCulture,
-                $"{pending.QueuedBytes} of {pending.QueuedBytesMax} bytes of commands wait; beyond that they are refused. Write less at a time.");
+                $"{pending.QueuedBytes} of {pending.QueuedBytesMax} bytes of commands wait; beyond that they are refused. Write less at a time."
+            );
         }
     }
 
@@ -179,12 +197,14 @@ internal static class StatusExplanation
 
     // A missing link doesn't show that the peer is unreachable.
     private static bool IsReachable(GroupStatus status, NodeId node) =>
-        status.Peers.FirstOrDefault(peer => peer.Node == node) is not { } peer || (peer.Link is not { IsConnected: false } && !LacksInboundLink(status, peer));
+        status.Peers.FirstOrDefault(peer => peer.Node == node) is not { } peer
+        || (peer.Link is not { IsConnected: false } && !LacksInboundLink(status, peer));
 
     // A peer's messages arrive on the connection that it opens. It must respond if either node is the leader or there
     // is no leader, whereas two followers exchange no messages.
     private static bool LacksInboundLink(GroupStatus status, PeerStatus peer) =>
         peer is { Link.IsConnected: true, SilentFor: null } && (status.Role == Role.Leader || status.Leader is null);
 
-    private static string Text(TimeSpan span) => $"{span.TotalMilliseconds.ToString("0.#", CultureInfo.InvariantCulture)} ms";
+    private static string Text(TimeSpan span) =>
+        $"{span.TotalMilliseconds.ToString("0.#", CultureInfo.InvariantCulture)} ms";
 }

@@ -19,8 +19,16 @@ internal sealed partial class NamingLogger(ILogger logger) : ILogger
 
     public bool IsEnabled(LogLevel logLevel) => logger.IsEnabled(logLevel);
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-        logger.Log(logLevel, eventId, state, exception, (said, thrown) => Id().Replace(formatter(said, thrown), match => _names.GetValueOrDefault(match.Value, match.Value)));
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    ) =>
+        logger.Log(logLevel, eventId, state, exception, (said, thrown) =>
+            Id().Replace(formatter(said, thrown), match => _names.GetValueOrDefault(match.Value, match.Value))
+        );
 
     /// <summary>Records a node's announced <c>name@host:port</c>.</summary>
     internal void SetName(NodeId node, string announced)

@@ -49,7 +49,8 @@ internal sealed partial class NodeEvents : Actor
         Write(logger => Log.Transferred(logger, _node, group, target, outcome));
     }
 
-    internal void Follows(GroupId group, Term term, NodeId leader) => Write(logger => Log.Follows(logger, _node, leader, group, term));
+    internal void Follows(GroupId group, Term term, NodeId leader) =>
+        Write(logger => Log.Follows(logger, _node, leader, group, term));
 
     /// <param name="group">The group.</param>
     /// <param name="term">The node's current term.</param>
@@ -57,16 +58,24 @@ internal sealed partial class NodeEvents : Actor
     internal void Leaderless(GroupId group, Term term, TimeSpan silence) =>
         Write(logger => Log.Leaderless(logger, _node, group, term, (long)silence.TotalMilliseconds));
 
-    internal void Members(GroupId group, LogIndex index, Membership members) => Write(logger => Log.Members(logger, _node, group, members, index));
+    internal void Members(GroupId group, LogIndex index, Membership members) =>
+        Write(logger => Log.Members(logger, _node, group, members, index));
 
-    internal void SnapshotTaken(GroupId group, Snapshot snapshot) => Write(logger => Log.SnapshotTaken(logger, _node, group, snapshot.Last, snapshot.Bytes));
+    internal void SnapshotTaken(GroupId group, Snapshot snapshot) =>
+        Write(logger => Log.SnapshotTaken(logger, _node, group, snapshot.Last, snapshot.Bytes));
 
-    internal void SnapshotSent(GroupId group, EntryId last, NodeId asker) => Write(logger => Log.SnapshotSent(logger, _node, group, last, asker));
+    internal void SnapshotSent(GroupId group, EntryId last, NodeId asker) =>
+        Write(logger => Log.SnapshotSent(logger, _node, group, last, asker));
 
-    internal void SnapshotInstalled(GroupId group, EntryId last) => Write(logger => Log.SnapshotInstalled(logger, _node, group, last));
+    internal void SnapshotInstalled(GroupId group, EntryId last) =>
+        Write(logger => Log.SnapshotInstalled(logger, _node, group, last));
 
     internal void Alarmed(GroupAlarmKind kind, string message, Exception? thrown = null) =>
-        Write(kind == GroupAlarmKind.StatesDiffer ? logger => Log.Differs(logger, message) : logger => Log.Halted(logger, message, thrown));
+        Write(
+            kind == GroupAlarmKind.StatesDiffer
+                ? logger => Log.Differs(logger, message)
+                : logger => Log.Halted(logger, message, thrown)
+        );
 
     internal void DiskFull(GroupId group) => Write(logger => Log.DiskFull(logger, _node, group));
 
@@ -76,7 +85,9 @@ internal sealed partial class NodeEvents : Actor
     {
         if (flush.Elapsed > StatusExplanation.SlowFlush && RateLimit(1211) is { } omitted)
         {
-            Write(logger => Log.SlowFlush(logger, _node, flush.Elapsed.TotalMilliseconds, flush.Bytes, Since(omitted, "were slow ")));
+            Write(logger =>
+                Log.SlowFlush(logger, _node, flush.Elapsed.TotalMilliseconds, flush.Bytes, Since(omitted, "were slow "))
+            );
         }
     }
 
@@ -84,7 +95,9 @@ internal sealed partial class NodeEvents : Actor
     {
         if (RateLimit(1212) is { } omitted)
         {
-            Write(logger => Log.SlowApply(logger, _node, group, last, elapsed.TotalMilliseconds, Since(omitted, "were slow ")));
+            Write(logger =>
+                Log.SlowApply(logger, _node, group, last, elapsed.TotalMilliseconds, Since(omitted, "were slow "))
+            );
         }
     }
 
@@ -96,7 +109,8 @@ internal sealed partial class NodeEvents : Actor
         }
     }
 
-    internal void ClockIsAhead(GroupId group, TimeSpan ahead) => Write(logger => Log.ClockIsAhead(logger, _node, group, ahead.TotalSeconds));
+    internal void ClockIsAhead(GroupId group, TimeSpan ahead) =>
+        Write(logger => Log.ClockIsAhead(logger, _node, group, ahead.TotalSeconds));
 
     /// <summary>Logs an exception from an application callback.</summary>
     internal void CallbackThrew(Exception thrown)
@@ -119,9 +133,11 @@ internal sealed partial class NodeEvents : Actor
         }
 
         string since = Since(omitted, "");
-        Write(shortage is { } found
-            ? logger => Log.CopiesMissing(logger, _node, group, found.Explain(), since)
-            : logger => Log.CopiesComplete(logger, _node, group, since));
+        Write(
+            shortage is { } found
+                ? logger => Log.CopiesMissing(logger, _node, group, found.Explain(), since)
+                : logger => Log.CopiesComplete(logger, _node, group, since)
+        );
     }
 
     internal void Noted(GroupId group, string what)
@@ -140,7 +156,18 @@ internal sealed partial class NodeEvents : Actor
     {
         if (RateLimit(1303, peer: peer) is { } omitted)
         {
-            Write(logger => Log.LinkRefused(logger, peer, _node, refusal.Code, refusal.Said, refusal.Held, refusal.Text, Since(omitted, "")));
+            Write(logger =>
+                Log.LinkRefused(
+                    logger,
+                    peer,
+                    _node,
+                    refusal.Code,
+                    refusal.Said,
+                    refusal.Held,
+                    refusal.Text,
+                    Since(omitted, "")
+                )
+            );
         }
     }
 
@@ -151,7 +178,9 @@ internal sealed partial class NodeEvents : Actor
         // node ID.
         if (RateLimit(1304, what.Kind, what.Kind == NetworkEventKind.LinkFailed ? what.Node : null) is { } omitted)
         {
-            Write(logger => Log.Network(logger, _node, what.Kind, what.Remote, $"{what.Text.TrimEnd('.')}.", Since(omitted, "")));
+            Write(logger =>
+                Log.Network(logger, _node, what.Kind, what.Remote, $"{what.Text.TrimEnd('.')}.", Since(omitted, ""))
+            );
         }
     }
 
@@ -171,8 +200,7 @@ internal sealed partial class NodeEvents : Actor
 #pragma warning disable CA1031 // A logging failure must not stop the node.
             catch (Exception)
 #pragma warning restore CA1031
-            {
-            }
+            { }
         }
 
         _writing.Clear();
@@ -198,7 +226,10 @@ internal sealed partial class NodeEvents : Actor
 
             // A burst is over once there were no events for twice the last suppression interval.
             bool goesOn = now < storm.Until + (storm.Quiet * 2);
-            TimeSpan quiet = !goesOn ? QuietMin : storm.Quiet * 2 < QuietMax ? storm.Quiet * 2 : QuietMax;
+            TimeSpan quiet =
+                !goesOn ? QuietMin
+                : storm.Quiet * 2 < QuietMax ? storm.Quiet * 2
+                : QuietMax;
             _storms[id] = new Storm(now + quiet, quiet, 0);
             return storm.Omitted;
         }
@@ -242,60 +273,133 @@ internal sealed partial class NodeEvents : Actor
         [LoggerMessage(
             1204,
             LogLevel.Information,
-            "{Node} hasn't heard the leader of {Group} for {Silence} ms. The nodes elect another one, in {Term}.")]
+            "{Node} hasn't heard the leader of {Group} for {Silence} ms. The nodes elect another one, in {Term}."
+        )]
         internal static partial void Leaderless(ILogger logger, NodeId node, GroupId group, Term term, long silence);
 
-        [LoggerMessage(1205, LogLevel.Information, "{Node}: the members of {Group} are {Members}, by the configuration at index {Index}.")]
-        internal static partial void Members(ILogger logger, NodeId node, GroupId group, Membership members, LogIndex index);
+        [LoggerMessage(
+            1205,
+            LogLevel.Information,
+            "{Node}: the members of {Group} are {Members}, by the configuration at index {Index}."
+        )]
+        internal static partial void Members(
+            ILogger logger,
+            NodeId node,
+            GroupId group,
+            Membership members,
+            LogIndex index
+        );
 
-        [LoggerMessage(1206, LogLevel.Information, "{Node} has taken a snapshot of {Group} up to {Last}, {Bytes} bytes.")]
-        internal static partial void SnapshotTaken(ILogger logger, NodeId node, GroupId group, EntryId last, long bytes);
+        [LoggerMessage(
+            1206,
+            LogLevel.Information,
+            "{Node} has taken a snapshot of {Group} up to {Last}, {Bytes} bytes."
+        )]
+        internal static partial void SnapshotTaken(
+            ILogger logger,
+            NodeId node,
+            GroupId group,
+            EntryId last,
+            long bytes
+        );
 
         [LoggerMessage(1207, LogLevel.Information, "{Node} sends its snapshot of {Group} up to {Last} to {Asker}.")]
-        internal static partial void SnapshotSent(ILogger logger, NodeId node, GroupId group, EntryId last, NodeId asker);
+        internal static partial void SnapshotSent(
+            ILogger logger,
+            NodeId node,
+            GroupId group,
+            EntryId last,
+            NodeId asker
+        );
 
-        [LoggerMessage(1208, LogLevel.Information, "{Node} has taken its state of {Group} from a snapshot up to {Last}.")]
+        [LoggerMessage(
+            1208,
+            LogLevel.Information,
+            "{Node} has taken its state of {Group} from a snapshot up to {Last}."
+        )]
         internal static partial void SnapshotInstalled(ILogger logger, NodeId node, GroupId group, EntryId last);
 
         [LoggerMessage(
             1209,
             LogLevel.Error,
-            "{Node}: the disk is full. Commands to {Group} are refused, and reads that need the newest writes may wait.")]
+            "{Node}: the disk is full. Commands to {Group} are refused, and reads that need the newest writes may wait."
+        )]
         internal static partial void DiskFull(ILogger logger, NodeId node, GroupId group);
 
         [LoggerMessage(1210, LogLevel.Information, "{Node}: the disk has space again, and {Group} takes commands.")]
         internal static partial void DiskHealed(ILogger logger, NodeId node, GroupId group);
 
         [LoggerMessage(1211, LogLevel.Warning, "{Node}: a flush of {Bytes} bytes took {Milliseconds:0} ms.{Since}")]
-        internal static partial void SlowFlush(ILogger logger, NodeId node, double milliseconds, long bytes, string since);
+        internal static partial void SlowFlush(
+            ILogger logger,
+            NodeId node,
+            double milliseconds,
+            long bytes,
+            string since
+        );
 
-        [LoggerMessage(1212, LogLevel.Warning, "{Node}: the state machine of {Group} took {Milliseconds:0} ms for a batch up to {Last}.{Since}")]
-        internal static partial void SlowApply(ILogger logger, NodeId node, GroupId group, LogIndex last, double milliseconds, string since);
+        [LoggerMessage(
+            1212,
+            LogLevel.Warning,
+            "{Node}: the state machine of {Group} took {Milliseconds:0} ms for a batch up to {Last}.{Since}"
+        )]
+        internal static partial void SlowApply(
+            ILogger logger,
+            NodeId node,
+            GroupId group,
+            LogIndex last,
+            double milliseconds,
+            string since
+        );
 
         [LoggerMessage(1213, LogLevel.Warning, "{Node} refuses writes to {Group}: {Queued} bytes wait already.{Since}")]
         internal static partial void Overloaded(ILogger logger, NodeId node, GroupId group, long queued, string since);
 
-        [LoggerMessage(1214, LogLevel.Error, "{Node}: its wall clock is {Seconds} s ahead of those of most voters of {Group}. It leaves leading to others; set the clock.")]
+        [LoggerMessage(
+            1214,
+            LogLevel.Error,
+            "{Node}: its wall clock is {Seconds} s ahead of those of most voters of {Group}. It leaves leading to others; set the clock."
+        )]
         internal static partial void ClockIsAhead(ILogger logger, NodeId node, GroupId group, double seconds);
 
-        [LoggerMessage(1215, LogLevel.Error, "{Node}: code of the application threw when it was told that leadership has changed, or of an alarm.{Since}")]
+        [LoggerMessage(
+            1215,
+            LogLevel.Error,
+            "{Node}: code of the application threw when it was told that leadership has changed, or of an alarm.{Since}"
+        )]
         internal static partial void CallbackThrew(ILogger logger, NodeId node, Exception thrown, string since);
 
         [LoggerMessage(1216, LogLevel.Warning, "{Node} hasn't joined {Group} yet, and tries on. {Reason}")]
         internal static partial void NotJoined(ILogger logger, NodeId node, GroupId group, string reason);
 
         [LoggerMessage(1217, LogLevel.Warning, "{Node}, {Group}: {What}{Since}")]
-        internal static partial void CopiesMissing(ILogger logger, NodeId node, GroupId group, string what, string since);
+        internal static partial void CopiesMissing(
+            ILogger logger,
+            NodeId node,
+            GroupId group,
+            string what,
+            string since
+        );
 
-        [LoggerMessage(1218, LogLevel.Information, "{Node}: as many voters as should have all confirmed writes of {Group} in full again.{Since}")]
+        [LoggerMessage(
+            1218,
+            LogLevel.Information,
+            "{Node}: as many voters as should have all confirmed writes of {Group} in full again.{Since}"
+        )]
         internal static partial void CopiesComplete(ILogger logger, NodeId node, GroupId group, string since);
 
         [LoggerMessage(
             1219,
             LogLevel.Information,
-            "{Node} was to hand {Group} over to {Target}, and that has ended: {Outcome}.")]
+            "{Node} was to hand {Group} over to {Target}, and that has ended: {Outcome}."
+        )]
         internal static partial void Transferred(
-            ILogger logger, NodeId node, GroupId group, NodeId target, TransferOutcome outcome);
+            ILogger logger,
+            NodeId node,
+            GroupId group,
+            NodeId target,
+            TransferOutcome outcome
+        );
 
         [LoggerMessage(1221, LogLevel.Information, "{Node} stands for election in {Group}, {Term}.")]
         internal static partial void Stands(ILogger logger, NodeId node, GroupId group, Term term);
@@ -309,11 +413,30 @@ internal sealed partial class NodeEvents : Actor
         [LoggerMessage(1302, LogLevel.Warning, "{Node} has lost its connection to {Peer}: {Reason}")]
         internal static partial void LinkDown(ILogger logger, NodeId node, NodeId peer, string reason);
 
-        [LoggerMessage(1303, LogLevel.Warning, "{Peer} refuses the connection of {Node} ({Code}: we said {Said}, it has {Held}). {Reason}{Since}")]
+        [LoggerMessage(
+            1303,
+            LogLevel.Warning,
+            "{Peer} refuses the connection of {Node} ({Code}: we said {Said}, it has {Held}). {Reason}{Since}"
+        )]
         internal static partial void LinkRefused(
-            ILogger logger, NodeId peer, NodeId node, RefusalCode code, ulong said, ulong held, string reason, string since);
+            ILogger logger,
+            NodeId peer,
+            NodeId node,
+            RefusalCode code,
+            ulong said,
+            ulong held,
+            string reason,
+            string since
+        );
 
         [LoggerMessage(1304, LogLevel.Warning, "{Node}: {Text} ({Kind} {Remote}){Since}")]
-        internal static partial void Network(ILogger logger, NodeId node, NetworkEventKind kind, string remote, string text, string since);
+        internal static partial void Network(
+            ILogger logger,
+            NodeId node,
+            NetworkEventKind kind,
+            string remote,
+            string text,
+            string since
+        );
     }
 }

@@ -19,14 +19,46 @@ internal sealed class NodeMeters : IDisposable
     // Buckets in seconds, from an fsync on fast storage to an election on a slow network.
     private static readonly InstrumentAdvice<double> Latency = new()
     {
-        HistogramBucketBoundaries = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
+        HistogramBucketBoundaries =
+        [
+            0.0001,
+            0.00025,
+            0.0005,
+            0.001,
+            0.0025,
+            0.005,
+            0.01,
+            0.025,
+            0.05,
+            0.1,
+            0.25,
+            0.5,
+            1,
+            2.5,
+            5,
+            10,
+        ],
     };
 
-    private static readonly InstrumentAdvice<long> Count = new() { HistogramBucketBoundaries = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000] };
+    private static readonly InstrumentAdvice<long> Count = new()
+    {
+        HistogramBucketBoundaries = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000],
+    };
 
     private static readonly InstrumentAdvice<long> Size = new()
     {
-        HistogramBucketBoundaries = [1 << 10, 4 << 10, 16 << 10, 64 << 10, 256 << 10, 1 << 20, 4 << 20, 16 << 20, 64 << 20],
+        HistogramBucketBoundaries =
+        [
+            1 << 10,
+            4 << 10,
+            16 << 10,
+            64 << 10,
+            256 << 10,
+            1 << 20,
+            4 << 20,
+            16 << 20,
+            64 << 20,
+        ],
     };
 
     private readonly Meter _meter;
@@ -36,36 +68,73 @@ internal sealed class NodeMeters : IDisposable
         var options = new MeterOptions(MeterName) { Tags = [new("graft.node", node.ToString())] };
         _meter = factory?.Create(options) ?? new Meter(options);
         WriteDuration = Durations(
-            "graft.write.duration", "Time from a write's call to its outcome, on the node that the caller asked.");
+            "graft.write.duration",
+            "Time from a write's call to its outcome, on the node that the caller asked."
+        );
         QueueDuration = Durations(
-            "graft.write.queue.duration", "Time from a write's call until it has its place in the log, on the leader.");
+            "graft.write.queue.duration",
+            "Time from a write's call until it has its place in the log, on the leader."
+        );
         CommitDuration = Durations(
             "graft.write.commit.duration",
-            "Time from a write's place in the log until a majority has it on disk, on the leader.");
+            "Time from a write's place in the log until a majority has it on disk, on the leader."
+        );
         Overloads = _meter.CreateCounter<long>(
-            "graft.write.overloads", "{write}", "Writes that were refused because too many bytes were waiting.");
+            "graft.write.overloads",
+            "{write}",
+            "Writes that were refused because too many bytes were waiting."
+        );
         ReadDuration = Durations("graft.read.duration", "Time from a read's call to its answer or refusal.");
         ApplyDuration = Durations(
-            "graft.apply.duration", "Time that the state machine needs for one batch of entries.");
+            "graft.apply.duration",
+            "Time that the state machine needs for one batch of entries."
+        );
         ApplyEntries = _meter.CreateHistogram(
-            "graft.apply.entries", "{entry}", "Entries in one batch for the state machine.", tags: null, Count);
+            "graft.apply.entries",
+            "{entry}",
+            "Entries in one batch for the state machine.",
+            tags: null,
+            Count
+        );
         FlushDuration = Durations(
-            "graft.log.flush.duration", "Time to write one part of the log to disk, with the flush.");
+            "graft.log.flush.duration",
+            "Time to write one part of the log to disk, with the flush."
+        );
         FlushBytes = _meter.CreateHistogram("graft.log.flush.size", "By", "Bytes in one flush.", tags: null, Size);
         FlushWrites = _meter.CreateHistogram(
-            "graft.log.flush.writes", "{write}",
+            "graft.log.flush.writes",
+            "{write}",
             "Requests to write that one flush has done together.",
-            tags: null, Count);
+            tags: null,
+            Count
+        );
         FlushEntries = _meter.CreateHistogram(
-            "graft.log.flush.entries", "{entry}", "Log entries in one flush.", tags: null, Count);
+            "graft.log.flush.entries",
+            "{entry}",
+            "Log entries in one flush.",
+            tags: null,
+            Count
+        );
         Elections = _meter.CreateCounter<long>(
-            "graft.elections", "{election}", "Elections in which this node was a candidate.");
+            "graft.elections",
+            "{election}",
+            "Elections in which this node was a candidate."
+        );
         LeaderChanges = _meter.CreateCounter<long>(
-            "graft.leader.changes", "{change}", "New leaders that this node has seen, itself included.");
+            "graft.leader.changes",
+            "{change}",
+            "New leaders that this node has seen, itself included."
+        );
         SnapshotsTaken = _meter.CreateCounter<long>(
-            "graft.snapshots.taken", "{snapshot}", "Snapshots that this node has made of its own state.");
+            "graft.snapshots.taken",
+            "{snapshot}",
+            "Snapshots that this node has made of its own state."
+        );
         SnapshotsInstalled = _meter.CreateCounter<long>(
-            "graft.snapshots.installed", "{snapshot}", "Snapshots of other nodes that this node has loaded.");
+            "graft.snapshots.installed",
+            "{snapshot}",
+            "Snapshots of other nodes that this node has loaded."
+        );
     }
 
     internal Meter Meter => _meter;
@@ -108,7 +177,8 @@ internal sealed class NodeMeters : IDisposable
 
     public void Dispose() => _meter.Dispose();
 
-    private Histogram<double> Durations(string name, string description) => _meter.CreateHistogram(name, "s", description, tags: null, Latency);
+    private Histogram<double> Durations(string name, string description) =>
+        _meter.CreateHistogram(name, "s", description, tags: null, Latency);
 
     internal void Flushed(FlushReport flush)
     {

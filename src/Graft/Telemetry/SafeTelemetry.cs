@@ -11,16 +11,18 @@ namespace Graft;
 internal static class SafeTelemetry
 {
 #pragma warning disable CA1031 // Listeners may throw anything.
-    internal static void RecordSafely<T>(this Histogram<T> instrument, T value, params ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    internal static void RecordSafely<T>(
+        this Histogram<T> instrument,
+        T value,
+        params ReadOnlySpan<KeyValuePair<string, object?>> tags
+    )
         where T : struct
     {
         try
         {
             instrument.Record(value, tags);
         }
-        catch (Exception)
-        {
-        }
+        catch (Exception) { }
     }
 
     internal static void Count(this Counter<long> instrument, in KeyValuePair<string, object?> tag, long by = 1)
@@ -29,9 +31,7 @@ internal static class SafeTelemetry
         {
             instrument.Add(by, tag);
         }
-        catch (Exception)
-        {
-        }
+        catch (Exception) { }
     }
 
     /// <summary>Starts an activity, if there is a listener.</summary>
@@ -53,9 +53,7 @@ internal static class SafeTelemetry
         {
             trace.Stop();
         }
-        catch (Exception)
-        {
-        }
+        catch (Exception) { }
     }
 #pragma warning restore CA1031
 }

@@ -72,10 +72,12 @@ internal sealed class CommandCodec<TCommand>
         string? why = TryReadWhole(command.Span, out TCommand? read, out string? unread)
             ? _json.FindLoss(read, read)
             : unread ?? "Its type is unknown.";
-        return why is null ? AppendMark(command.Span)
+        return why is null
+            ? AppendMark(command.Span)
             : throw new RejectedException(
                 RejectReason.Malformed,
-                $"The state machine of the node that leads can't read this as a {typeof(TCommand).Name}, so it isn't proposed. {why} If a newer program has sent it, update the node that leads first.");
+                $"The state machine of the node that leads can't read this as a {typeof(TCommand).Name}, so it isn't proposed. {why} If a newer program has sent it, update the node that leads first."
+            );
     }
 
     /// <summary>Deserializes a committed command.</summary>
@@ -105,13 +107,15 @@ internal sealed class CommandCodec<TCommand>
         _hasReportedPartial = true;
         Partial?.Invoke(
             $"The log has a command that can't be read as a whole {typeof(TCommand).Name}. It is "
-            + $"{(isRead ? "carried out as far as it can be read" : "passed over")}, and so are others like it, because "
-            + $"version 0.1.0 may have written them. {why} If {typeof(TCommand).Name} was changed since, stop the nodes "
-            + "and have it read its old commands too: 'graft help library'.");
+                + $"{(isRead ? "carried out as far as it can be read" : "passed over")}, and so are others like it, because "
+                + $"version 0.1.0 may have written them. {why} If {typeof(TCommand).Name} was changed since, stop the nodes "
+                + "and have it read its old commands too: 'graft help library'."
+        );
         return isRead;
     }
 
-    private static byte[] AppendMark(ReadOnlySpan<byte> command) => command.EndsWith(Mark) ? command.ToArray() : [.. command, .. Mark];
+    private static byte[] AppendMark(ReadOnlySpan<byte> command) =>
+        command.EndsWith(Mark) ? command.ToArray() : [.. command, .. Mark];
 
     private bool TryReadWhole(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out TCommand? command, out string? why) =>
         TryRead(bytes, _whole, out command, out why) && !IsOfUnknownType(bytes);
@@ -123,8 +127,11 @@ internal sealed class CommandCodec<TCommand>
         && !_declared.Properties.Any(static property => property.Name == "$type" || property.IsExtensionData);
 
     private static bool TryRead(
-        ReadOnlySpan<byte> bytes, JsonTypeInfo<TCommand> type, [NotNullWhen(true)] out TCommand? command,
-        out string? why)
+        ReadOnlySpan<byte> bytes,
+        JsonTypeInfo<TCommand> type,
+        [NotNullWhen(true)] out TCommand? command,
+        out string? why
+    )
     {
         try
         {
@@ -132,8 +139,14 @@ internal sealed class CommandCodec<TCommand>
             command = JsonSerializer.Deserialize(bytes, type);
             return command is not null;
         }
-        catch (Exception none) when (none is JsonException or NotSupportedException or FormatException
-            or InvalidOperationException or ArgumentException)
+        catch (Exception none)
+            when (none
+                    is JsonException
+                        or NotSupportedException
+                        or FormatException
+                        or InvalidOperationException
+                        or ArgumentException
+            )
         {
             (command, why) = (default, none.Message);
             return false;

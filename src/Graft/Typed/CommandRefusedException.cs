@@ -12,7 +12,5 @@ namespace Graft;
 public sealed class CommandRefusedException : JsonException
 {
     internal CommandRefusedException(string message, Exception? inner = null)
-        : base(message, inner)
-    {
-    }
+        : base(message, inner) { }
 }

@@ -74,7 +74,10 @@ public interface IRaftNode<TMachine, TCommand, TResult>
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     ValueTask<LogIndex> ResolveAsync(
-        WriteId write, TimeSpan timeout = default, CancellationToken cancellation = default);
+        WriteId write,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    );
 
     /// <summary>Reads from this node's state machine once its state meets the requested consistency.</summary>
     /// <param name="read">
@@ -97,5 +100,8 @@ public interface IRaftNode<TMachine, TCommand, TResult>
     /// </exception>
     /// <exception cref="OperationCanceledException">The read was canceled.</exception>
     ValueTask<T> ReadAsync<T>(
-        Func<TMachine, T> read, ReadConsistency consistency = default, CancellationToken cancellation = default);
+        Func<TMachine, T> read,
+        ReadConsistency consistency = default,
+        CancellationToken cancellation = default
+    );
 }

@@ -35,7 +35,10 @@ public interface IRemoteQueries<TQuery, TAnswer> : IRemoteQueries
     /// <inheritdoc/>
     ReadOnlyMemory<byte> IRemoteQueries.Answer(ReadOnlyMemory<byte> query) =>
         JsonSerializer.SerializeToUtf8Bytes(
-            Answer(JsonSerializer.Deserialize(query.Span, RemoteQueryJson.GetTypeInfo<TQuery>(this))
-                ?? throw new JsonException($"The question is null, and not a {typeof(TQuery).Name}.")),
-            RemoteQueryJson.GetTypeInfo<TAnswer>(this));
+            Answer(
+                JsonSerializer.Deserialize(query.Span, RemoteQueryJson.GetTypeInfo<TQuery>(this))
+                    ?? throw new JsonException($"The question is null, and not a {typeof(TQuery).Name}.")
+            ),
+            RemoteQueryJson.GetTypeInfo<TAnswer>(this)
+        );
 }

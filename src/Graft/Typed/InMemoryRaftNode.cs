@@ -36,9 +36,8 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
         : this(
             machine,
             (JsonTypeInfo<TCommand>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TCommand)),
-            (JsonTypeInfo<TResult>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TResult)))
-    {
-    }
+            (JsonTypeInfo<TResult>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TResult))
+        ) { }
 
     /// <summary>Creates a node for a state machine, with the given JSON metadata.</summary>
     /// <param name="machine">The state machine.</param>
@@ -92,7 +91,10 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
 
     /// <inheritdoc/>
     public ValueTask<LogIndex> ResolveAsync(
-        WriteId write, TimeSpan timeout = default, CancellationToken cancellation = default)
+        WriteId write,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    )
     {
         ThrowFailure();
         return write.Entry.Index > LogIndex.Zero && write.Entry.Index.Value <= _index
@@ -102,7 +104,10 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
 
     /// <inheritdoc/>
     public ValueTask<T> ReadAsync<T>(
-        Func<TMachine, T> read, ReadConsistency consistency = default, CancellationToken cancellation = default)
+        Func<TMachine, T> read,
+        ReadConsistency consistency = default,
+        CancellationToken cancellation = default
+    )
     {
         ArgumentNullException.ThrowIfNull(read);
         cancellation.ThrowIfCancellationRequested();

@@ -97,13 +97,31 @@ internal sealed class JsonContract
                 continue;
             }
 
-            JsonContract? child = property.CustomConverter is null && Of(Info.Options.GetTypeInfo(property.PropertyType), known) is { MayLose: true } may ? may : null;
-            bool isNeeded = !property.PropertyType.IsValueType && !property.IsGetNullable
-                && (property.IsRequired || property.AssociatedParameter is { IsMemberInitializer: false, HasDefaultValue: false });
-            bool isUnread = property is { Set: null, AssociatedParameter: null } && IsStored(property.AttributeProvider as PropertyInfo);
+            JsonContract? child =
+                property.CustomConverter is null
+                && Of(Info.Options.GetTypeInfo(property.PropertyType), known) is { MayLose: true } may
+                    ? may
+                    : null;
+            bool isNeeded =
+                !property.PropertyType.IsValueType
+                && !property.IsGetNullable
+                && (
+                    property.IsRequired
+                    || property.AssociatedParameter is { IsMemberInitializer: false, HasDefaultValue: false }
+                );
+            bool isUnread =
+                property is { Set: null, AssociatedParameter: null }
+                && IsStored(property.AttributeProvider as PropertyInfo);
             if (child is not null || isNeeded || isUnread)
             {
-                Members.Add(new JsonMember(NameOf(property), get, property.PropertyType, child) { IsNeeded = isNeeded, IsUnread = isUnread, IsWritten = property.ShouldSerialize });
+                Members.Add(
+                    new JsonMember(NameOf(property), get, property.PropertyType, child)
+                    {
+                        IsNeeded = isNeeded,
+                        IsUnread = isUnread,
+                        IsWritten = property.ShouldSerialize,
+                    }
+                );
             }
         }
 
@@ -114,26 +132,42 @@ internal sealed class JsonContract
     }
 
     [UnconditionalSuppressMessage(
-        "Trimming", "IL2070", Justification = "Generated JSON contracts reference, and so keep, every public field.")]
+        "Trimming",
+        "IL2070",
+        Justification = "Generated JSON contracts reference, and so keep, every public field."
+    )]
     private void AddFields(Type type)
     {
         foreach (FieldInfo field in type.GetFields(BindingFlags.Instance | BindingFlags.Public))
         {
             if (!field.IsDefined(typeof(JsonIgnoreAttribute)) && !field.IsDefined(typeof(JsonIncludeAttribute)))
             {
-                Members.Add(new JsonMember(field.Name, field.GetValue, field.FieldType, null) { IsUnread = true, IsField = true });
+                Members.Add(
+                    new JsonMember(field.Name, field.GetValue, field.FieldType, null)
+                    {
+                        IsUnread = true,
+                        IsField = true,
+                    }
+                );
             }
         }
     }
 
-    private static string NameOf(JsonPropertyInfo property) => (property.AttributeProvider as MemberInfo)?.Name ?? property.Name;
+    private static string NameOf(JsonPropertyInfo property) =>
+        (property.AttributeProvider as MemberInfo)?.Name ?? property.Name;
 
     // A computed property does not need to be deserialized. An auto-property has a compiler-generated getter, and a
     // property that uses the field keyword has a backing field with this name.
     [UnconditionalSuppressMessage(
-        "Trimming", "IL2075", Justification = "Auto-properties are also recognized without the backing field.")]
+        "Trimming",
+        "IL2075",
+        Justification = "Auto-properties are also recognized without the backing field."
+    )]
     private static bool IsStored(PropertyInfo? property) =>
         property?.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true
         || property?.DeclaringType?.GetField(
-            $"<{property.Name}>k__BackingField", BindingFlags.Instance | BindingFlags.NonPublic) is not null;
+            $"<{property.Name}>k__BackingField",
+            BindingFlags.Instance | BindingFlags.NonPublic
+        )
+            is not null;
 }

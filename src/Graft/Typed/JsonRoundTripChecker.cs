@@ -74,7 +74,11 @@ internal sealed class JsonRoundTripChecker(JsonTypeInfo declared)
                     : $"{name} is written and not read again. Let it be set (\"init\" is enough); or put [JsonIgnore] on it, if the state machine can do without.";
             }
 
-            if (value is not null && member.Child is { } child && Find(value, back is null ? null : member.Get(back), child, name) is { } lost)
+            if (
+                value is not null
+                && member.Child is { } child
+                && Find(value, back is null ? null : member.Get(back), child, name) is { } lost
+            )
             {
                 return lost;
             }
@@ -96,7 +100,16 @@ internal sealed class JsonRoundTripChecker(JsonTypeInfo declared)
         int position = 0;
         foreach (object? value in values ?? Array.Empty<object>())
         {
-            if (value is not null && Find(value, position < back?.Count ? back[position] : null, element, $"{(path.Length == 0 ? "Value" : path)}[{position}]") is { } lost)
+            if (
+                value is not null
+                && Find(
+                    value,
+                    position < back?.Count ? back[position] : null,
+                    element,
+                    $"{(path.Length == 0 ? "Value" : path)}[{position}]"
+                )
+                    is { } lost
+            )
             {
                 return lost;
             }
@@ -141,9 +154,13 @@ internal sealed class JsonRoundTripChecker(JsonTypeInfo declared)
         try
         {
             JsonTypeInfo info = declared.Options.GetTypeInfo(type);
-            return JsonSerializer.SerializeToUtf8Bytes(sent, info).AsSpan().SequenceEqual(JsonSerializer.SerializeToUtf8Bytes(read, info));
+            return JsonSerializer
+                .SerializeToUtf8Bytes(sent, info)
+                .AsSpan()
+                .SequenceEqual(JsonSerializer.SerializeToUtf8Bytes(read, info));
         }
-        catch (Exception unwritten) when (unwritten is NotSupportedException or InvalidOperationException or JsonException)
+        catch (Exception unwritten)
+            when (unwritten is NotSupportedException or InvalidOperationException or JsonException)
         {
             // The values can't be compared, so assume that they are the same.
             return true;

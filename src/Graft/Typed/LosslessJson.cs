@@ -37,8 +37,9 @@ public sealed class LosslessJson<T>
     /// Part of the value would be lost. The message names the member and says what to do.
     /// </exception>
     public byte[] Write(T value) =>
-        value is null ? throw new JsonException("There is no value: it's null.")
-        : Write(value, "isn't written, since something else would be read");
+        value is null
+            ? throw new JsonException("There is no value: it's null.")
+            : Write(value, "isn't written, since something else would be read");
 
     /// <summary>Deserializes a value.</summary>
     /// <param name="json">
@@ -64,8 +65,9 @@ public sealed class LosslessJson<T>
             {
                 throw new JsonException(
                     $"{unknown.Message} {missing.Message} If a property of {typeof(T).Name} was renamed, keep its old "
-                    + "name by [JsonPropertyName].",
-                    unknown);
+                        + "name by [JsonPropertyName].",
+                    unknown
+                );
             }
         }
     }
@@ -94,8 +96,9 @@ public sealed class LosslessJson<T>
         {
             throw new JsonException(
                 $"This {value!.GetType().Name} {refusal}. "
-                + (ExplainLoss(value) ?? $"It can't be written as JSON and read again: {unread.Message}"),
-                unread);
+                    + (ExplainLoss(value) ?? $"It can't be written as JSON and read again: {unread.Message}"),
+                unread
+            );
         }
 
         return (read is null ? "JSON has nothing of it." : FindLoss(value!, read)) is { } lost

@@ -21,12 +21,17 @@ internal static class RemoteQueryJson
     /// <returns>The same state machine.</returns>
     internal static IRemoteQueries? Register(IRemoteQueries? machine, JsonTypeInfo commands)
     {
-        if (machine is not null && !JsonSerializer.IsReflectionEnabledByDefault
-            && commands.Options.TypeInfoResolver is { } resolver)
+        if (
+            machine is not null
+            && !JsonSerializer.IsReflectionEnabledByDefault
+            && commands.Options.TypeInfoResolver is { } resolver
+        )
         {
             // Clients use the web defaults, whatever options the context was generated with.
             Generated.AddOrUpdate(
-                machine, new JsonSerializerOptions(JsonSerializerDefaults.Web) { TypeInfoResolver = resolver });
+                machine,
+                new JsonSerializerOptions(JsonSerializerDefaults.Web) { TypeInfoResolver = resolver }
+            );
         }
 
         return machine;
@@ -43,11 +48,13 @@ internal static class RemoteQueryJson
             return (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
         }
 
-        return Generated.TryGetValue(machine, out JsonSerializerOptions? options)
+        return
+            Generated.TryGetValue(machine, out JsonSerializerOptions? options)
             && options.TryGetTypeInfo(typeof(T), out JsonTypeInfo? type)
             ? (JsonTypeInfo<T>)type
             : throw new NotSupportedException(
                 $"{typeof(T).Name} cannot be serialized, because reflection-based JSON is disabled in this program. "
-                + $"Add [JsonSerializable(typeof({typeof(T).Name}))] to the command type's JsonSerializerContext.");
+                    + $"Add [JsonSerializable(typeof({typeof(T).Name}))] to the command type's JsonSerializerContext."
+            );
     }
 }

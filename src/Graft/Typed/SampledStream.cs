@@ -27,7 +27,10 @@ internal sealed class SampledStream(Stream source) : PlainStream
     {
         HashSet<string> names = new(StringComparer.OrdinalIgnoreCase);
         var reader = new Utf8JsonReader(
-            _sample.GetBuffer().AsSpan(0, (int)_sample.Length), isFinalBlock: false, state: default);
+            _sample.GetBuffer().AsSpan(0, (int)_sample.Length),
+            isFinalBlock: false,
+            state: default
+        );
         try
         {
             while (reader.Read())

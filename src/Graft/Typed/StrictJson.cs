@@ -25,22 +25,25 @@ internal static class StrictJson
     internal static JsonTypeInfo<T> Of<T>(JsonTypeInfo<T> declared, bool refusesUnknown, NeededMembers needed)
     {
         JsonSerializerOptions options = declared.Options;
-        if (options.TypeInfoResolver is not { } resolver
-            || !options.TryGetTypeInfo(typeof(T), out JsonTypeInfo? known) || known != declared)
+        if (
+            options.TypeInfoResolver is not { } resolver
+            || !options.TryGetTypeInfo(typeof(T), out JsonTypeInfo? known)
+            || known != declared
+        )
         {
             return declared;
         }
 
         // If the options omit members with certain values, valid JSON may lack some of the type's members.
-        NeededMembers written = options.DefaultIgnoreCondition == JsonIgnoreCondition.Never
-            ? needed
-            : NeededMembers.Declared;
+        NeededMembers written =
+            options.DefaultIgnoreCondition == JsonIgnoreCondition.Never ? needed : NeededMembers.Declared;
         var strict = new JsonSerializerOptions(options)
         {
             TypeInfoResolver = resolver.WithAddedModifier(type => Tighten(type, written)),
         };
-        strict.UnmappedMemberHandling =
-            refusesUnknown ? JsonUnmappedMemberHandling.Disallow : strict.UnmappedMemberHandling;
+        strict.UnmappedMemberHandling = refusesUnknown
+            ? JsonUnmappedMemberHandling.Disallow
+            : strict.UnmappedMemberHandling;
         return (JsonTypeInfo<T>)strict.GetTypeInfo(typeof(T));
     }
 
@@ -57,8 +60,10 @@ internal static class StrictJson
             {
                 // Without a setter, System.Text.Json writes extension data but doesn't read it. With one, it adds to
                 // the existing dictionary.
-                property.Set ??= static (_, _) => throw new JsonException(
-                    "The property with [JsonExtensionData] is null and can't be set: give it an empty dictionary.");
+                property.Set ??= static (_, _) =>
+                    throw new JsonException(
+                        "The property with [JsonExtensionData] is null and can't be set: give it an empty dictionary."
+                    );
             }
             else if (property is { Set: null, AssociatedParameter: null })
             {
@@ -69,7 +74,8 @@ internal static class StrictJson
                 // System.Text.Json refuses a required property without a setter. Here the value is passed to the
                 // constructor instead.
                 property.Set ??= static (_, _) => { };
-                property.IsRequired |= needed == NeededMembers.All
+                property.IsRequired |=
+                    needed == NeededMembers.All
                     || (needed == NeededMembers.WithoutDefault && IsWithoutDefault(property));
             }
         }
@@ -77,8 +83,11 @@ internal static class StrictJson
 
     // Whether a property without a setter is deserialized by populating its existing value.
     private static bool IsFilled(JsonPropertyInfo property, JsonTypeInfo type) =>
-        (property.ObjectCreationHandling ?? type.PreferredPropertyObjectCreationHandling
-            ?? type.Options.PreferredObjectCreationHandling) == JsonObjectCreationHandling.Populate;
+        (
+            property.ObjectCreationHandling
+            ?? type.PreferredPropertyObjectCreationHandling
+            ?? type.Options.PreferredObjectCreationHandling
+        ) == JsonObjectCreationHandling.Populate;
 
     private static bool IsWithoutDefault(JsonPropertyInfo property) =>
         property.AssociatedParameter is { HasDefaultValue: false, IsMemberInitializer: false, IsNullable: false };

@@ -8,9 +8,11 @@ namespace Graft;
 /// Adapts a typed state machine to the byte-based interface. Commands and results are serialized as JSON.
 /// </summary>
 internal sealed class TypedStateMachine<TCommand, TResult>(
-    IStateMachine<TCommand, TResult> machine, JsonTypeInfo<TCommand> commands, JsonTypeInfo<TResult> results,
-    Action<string>? warn = null)
-    : IStateMachine, IDigest, IMarkingGate
+    IStateMachine<TCommand, TResult> machine,
+    JsonTypeInfo<TCommand> commands,
+    JsonTypeInfo<TResult> results,
+    Action<string>? warn = null
+) : IStateMachine, IDigest, IMarkingGate
 {
     private const int LostNamesMax = 5;
 
@@ -29,9 +31,12 @@ internal sealed class TypedStateMachine<TCommand, TResult>(
         {
             try
             {
-                batch.Answer(i, _codec.TryReadCommitted(batch[i].Span, out TCommand? command)
-                    ? JsonSerializer.SerializeToUtf8Bytes(machine.Apply(command, batch.At(i)), results)
-                    : TypedAnswer.NotUnderstood);
+                batch.Answer(
+                    i,
+                    _codec.TryReadCommitted(batch[i].Span, out TCommand? command)
+                        ? JsonSerializer.SerializeToUtf8Bytes(machine.Apply(command, batch.At(i)), results)
+                        : TypedAnswer.NotUnderstood
+                );
             }
             catch (Exception failure) when (failure is not InvariantViolationException)
             {
@@ -47,9 +52,11 @@ internal sealed class TypedStateMachine<TCommand, TResult>(
             ? ValueTask.FromResult(asked.Answer(query))
             : throw new NotSupportedException(
                 $"{machine.GetType().Name} answers no other programs. Let it implement IRemoteQueries<TQuery, TAnswer>, or ask "
-                + "it by RaftNode.ReadAsync on a node.");
+                    + "it by RaftNode.ReadAsync on a node."
+            );
 
-    public ValueTask<IStateDigest?> BeginDigestAsync() => machine is IDigest digested ? digested.BeginDigestAsync() : default;
+    public ValueTask<IStateDigest?> BeginDigestAsync() =>
+        machine is IDigest digested ? digested.BeginDigestAsync() : default;
 
     public ValueTask<IStateImage> CaptureAsync()
     {
@@ -73,9 +80,10 @@ internal sealed class TypedStateMachine<TCommand, TResult>(
             IEnumerable<string> names = lost.Order(StringComparer.Ordinal).Take(LostNamesMax);
             warn(
                 $"The state that was read from a snapshot has '{string.Join("', '", names)}', "
-                + $"and {machine.GetType().Name} has nothing of that name any more. If a property was renamed, its "
-                + "values are lost with the next snapshot: stop the nodes, and keep its old name by "
-                + "[JsonPropertyName] ('graft help library').");
+                    + $"and {machine.GetType().Name} has nothing of that name any more. If a property was renamed, its "
+                    + "values are lost with the next snapshot: stop the nodes, and keep its old name by "
+                    + "[JsonPropertyName] ('graft help library')."
+            );
         }
 
         return default;

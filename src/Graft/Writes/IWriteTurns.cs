@@ -29,5 +29,9 @@ public interface IWriteTurns
     /// <exception cref="RejectedException">The turn did not come in time. The command is not written.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled. The command is not written.</exception>
     ValueTask<IDisposable> EnterAsync(
-        ReadOnlyMemory<byte> command, Hello? caller, TimeSpan timeout, CancellationToken cancellation);
+        ReadOnlyMemory<byte> command,
+        Hello? caller,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    );
 }

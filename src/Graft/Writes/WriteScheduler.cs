@@ -33,7 +33,8 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
         in WriteOptions options,
         Hello? caller,
         byte hops,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         command = group.Admit(command);
         bool mayEnter = group.View.Role == Role.Leader && command.Length <= group.CommandBytesMax;
@@ -49,7 +50,8 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
         WriteOptions options,
         Hello? caller,
         byte hops,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         Instant deadline = group.Now + (options.Timeout > TimeSpan.Zero ? options.Timeout : group.DefaultTimeout);
         IDisposable turn = await turns.EnterAsync(command, caller, options.Timeout, cancellation);
@@ -66,8 +68,11 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
     }
 
     private static async Task<WriteResult> SubmitAsync(
-        GroupActor group, ReadOnlyMemory<byte> command, WriteOptions options, byte hops) =>
-        await group.WriteAsync(WriteForm.Command, command, options, CancellationToken.None, hops);
+        GroupActor group,
+        ReadOnlyMemory<byte> command,
+        WriteOptions options,
+        byte hops
+    ) => await group.WriteAsync(WriteForm.Command, command, options, CancellationToken.None, hops);
 
     private bool HadTurn(in WriteOptions options)
     {

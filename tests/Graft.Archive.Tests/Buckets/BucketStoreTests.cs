@@ -31,13 +31,15 @@ public sealed class BucketStoreTests : IDisposable
     public async Task A_refusal_says_what_to_do(int status, string code, object error, string advice)
     {
         using BucketStore store = Open(ScriptedStorage.Failing((HttpStatusCode)status, code));
-        foreach (Func<Task> call in (Func<Task>[])
-        [
-            () => store.PutAsync("a", new byte[] { 1 }, Sample.Token),
-            () => store.ReadAsync("a", 0, 10, Sample.Token),
-            () => store.ListAsync("", "", Sample.Token),
-            () => store.DeleteAsync("a", Sample.Token),
-        ])
+        foreach (
+            Func<Task> call in (Func<Task>[])
+                [
+                    () => store.PutAsync("a", new byte[] { 1 }, Sample.Token),
+                    () => store.ReadAsync("a", 0, 10, Sample.Token),
+                    () => store.ListAsync("", "", Sample.Token),
+                    () => store.DeleteAsync("a", Sample.Token),
+                ]
+        )
         {
             ArchiveException refused = await Sample.FailAsync((ArchiveError)error, call);
 
@@ -62,8 +64,9 @@ public sealed class BucketStoreTests : IDisposable
     {
         using BucketStore store = Open(new(static _ => throw new HttpRequestException("No route.")));
 
-        ArchiveException away = await Sample.FailAsync(
-            ArchiveError.Away, () => store.ReadAsync("a", 0, 1, Sample.Token));
+        ArchiveException away = await Sample.FailAsync(ArchiveError.Away, () =>
+            store.ReadAsync("a", 0, 1, Sample.Token)
+        );
 
         Assert.Contains($"{ScriptedStorage.Endpoint} can't be reached", away.Message, StringComparison.Ordinal);
         Assert.Contains("No route.", away.Message, StringComparison.Ordinal);
@@ -77,10 +80,12 @@ public sealed class BucketStoreTests : IDisposable
         using BucketStore fromEnvironment = Open(storage);
         using BucketStore fromFile = Open(storage, Url with { Credentials = _file });
 
-        ArchiveException one = await Sample.FailAsync(
-            ArchiveError.Refused, () => fromEnvironment.ListAsync("", "", Sample.Token));
-        ArchiveException other = await Sample.FailAsync(
-            ArchiveError.Refused, () => fromFile.ListAsync("", "", Sample.Token));
+        ArchiveException one = await Sample.FailAsync(ArchiveError.Refused, () =>
+            fromEnvironment.ListAsync("", "", Sample.Token)
+        );
+        ArchiveException other = await Sample.FailAsync(ArchiveError.Refused, () =>
+            fromFile.ListAsync("", "", Sample.Token)
+        );
 
         Assert.Contains("Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", one.Message, StringComparison.Ordinal);
         Assert.Contains($"Write two lines into {_file}", other.Message, StringComparison.Ordinal);
@@ -121,7 +126,8 @@ public sealed class BucketStoreTests : IDisposable
     public async Task A_request_to_store_is_plain_enough_for_every_server()
     {
         var storage = new ScriptedStorage(static request =>
-            new(request.Method == HttpMethod.Head ? HttpStatusCode.NotFound : HttpStatusCode.OK));
+            new(request.Method == HttpMethod.Head ? HttpStatusCode.NotFound : HttpStatusCode.OK)
+        );
         using BucketStore store = Open(storage);
 
         Assert.Equal(PutOutcome.Stored, await store.PutAsync("a/b", new byte[100], Sample.Token));
@@ -134,7 +140,8 @@ public sealed class BucketStoreTests : IDisposable
         Assert.DoesNotContain(put.Headers, static header =>
             header.Key.Contains("checksum", StringComparison.OrdinalIgnoreCase)
             || header.Key.Contains("trailer", StringComparison.OrdinalIgnoreCase)
-            || header.Key.Contains("decoded", StringComparison.OrdinalIgnoreCase));
+            || header.Key.Contains("decoded", StringComparison.OrdinalIgnoreCase)
+        );
     }
 
     [Fact]
@@ -145,13 +152,14 @@ public sealed class BucketStoreTests : IDisposable
         {
             string after = HttpUtility.ParseQueryString(request.RequestUri!.Query)["start-after"] ?? "";
             string[] left = [.. names.Where(name => string.CompareOrdinal($"graft/{name}", after) > 0)];
-            IEnumerable<string> rows =
-                left.Take(2).Select(static name => $"<Contents><Key>graft/{name}</Key><Size>7</Size></Contents>");
+            IEnumerable<string> rows = left.Take(2)
+                .Select(static name => $"<Contents><Key>graft/{name}</Key><Size>7</Size></Contents>");
             string isCut = left.Length > 2 ? "true" : "false";
             return new(HttpStatusCode.OK)
             {
                 Content = ScriptedStorage.Xml(
-                    $"<ListBucketResult><IsTruncated>{isCut}</IsTruncated>{string.Concat(rows)}</ListBucketResult>"),
+                    $"<ListBucketResult><IsTruncated>{isCut}</IsTruncated>{string.Concat(rows)}</ListBucketResult>"
+                ),
             };
         });
         using BucketStore store = Open(storage);
@@ -165,20 +173,25 @@ public sealed class BucketStoreTests : IDisposable
     [Fact]
     public void A_bucket_without_a_region_or_endpoint_is_rejected()
     {
-        ArchiveException refused = Assert.Throws<ArchiveException>(
-            () => Open(ScriptedStorage.Failing(HttpStatusCode.OK, ""), Url with { Region = null, Endpoint = null }));
+        ArchiveException refused = Assert.Throws<ArchiveException>(() =>
+            Open(ScriptedStorage.Failing(HttpStatusCode.OK, ""), Url with { Region = null, Endpoint = null })
+        );
 
         Assert.Contains("s3://acme/graft?region=eu-central-1", refused.Message, StringComparison.Ordinal);
     }
 
     private static string[] KeysOf(ScriptedStorage storage) =>
-    [
-        .. storage.Requests.Select(static request =>
-            request.Headers.GetValues("Authorization").Single().Split("Credential=")[1].Split('/')[0]),
-    ];
+        [
+            .. storage.Requests.Select(static request =>
+                request.Headers.GetValues("Authorization").Single().Split("Credential=")[1].Split('/')[0]
+            ),
+        ];
 
-    private void WriteFile(string id) => File.WriteAllText(
-        _file, $"[default]\naws_access_key_id = {id}\naws_secret_access_key = s\n[other]\naws_access_key_id = no\n");
+    private void WriteFile(string id) =>
+        File.WriteAllText(
+            _file,
+            $"[default]\naws_access_key_id = {id}\naws_secret_access_key = s\n[other]\naws_access_key_id = no\n"
+        );
 
     private BucketStore Open(ScriptedStorage storage, BucketUrl? url = null, TimeProvider? time = null) =>
         new(url ?? Url, _environment.GetValueOrDefault, time ?? TimeProvider.System, storage);

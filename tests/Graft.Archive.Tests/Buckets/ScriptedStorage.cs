@@ -12,12 +12,16 @@ internal sealed class ScriptedStorage(Func<HttpRequestMessage, HttpResponseMessa
     internal List<HttpRequestMessage> Requests { get; } = [];
 
     /// <summary>Creates a storage that fails every request with the same error.</summary>
-    internal static ScriptedStorage Failing(HttpStatusCode status, string code) => new(request => new(status)
-    {
-        Content = request.Method == HttpMethod.Head
-            ? new ByteArrayContent([])
-            : Xml($"<Error><Code>{code}</Code><Message>No.</Message></Error>"),
-    });
+    internal static ScriptedStorage Failing(HttpStatusCode status, string code) =>
+        new(request =>
+            new(status)
+            {
+                Content =
+                    request.Method == HttpMethod.Head
+                        ? new ByteArrayContent([])
+                        : Xml($"<Error><Code>{code}</Code><Message>No.</Message></Error>"),
+            }
+        );
 
     internal static StringContent Xml(string text) =>
         new($"<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{text}", Encoding.UTF8, "application/xml");
@@ -31,7 +35,9 @@ internal sealed class ScriptedStorage(Func<HttpRequestMessage, HttpResponseMessa
     private sealed class Handler(ScriptedStorage storage) : HttpMessageHandler
     {
         protected override Task<HttpResponseMessage> SendAsync(
-            HttpRequestMessage request, CancellationToken cancellationToken)
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             lock (storage.Requests)
             {

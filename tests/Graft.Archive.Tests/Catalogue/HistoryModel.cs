@@ -26,10 +26,7 @@ internal sealed class HistoryModel
         }
 
         Pieces = [.. pieces.Where(_ => _random.Next(4) > 0)];
-        Bases =
-        [
-            .. Enumerable.Range(0, _random.Next(4)).Select(_ => BaseAt(_random.Next(first, Seconds.Length))),
-        ];
+        Bases = [.. Enumerable.Range(0, _random.Next(4)).Select(_ => BaseAt(_random.Next(first, Seconds.Length)))];
         History = new(Sample.Group, Sample.Epoch, Pieces.OrderBy(_ => _random.Next()), Bases, []);
     }
 
@@ -108,20 +105,26 @@ internal sealed class HistoryModel
             DateTimeOffset time = At(Seconds[from..(last + 1)].Max());
             ObjectName name = isSealed
                 ? new LogName(Sample.Cluster, Sample.Group, Sample.Epoch, begin, end, time)
-                : Sample.Tail((ulong)from) with { Node = new((ulong)leader) };
+                : Sample.Tail((ulong)from) with
+                {
+                    Node = new((ulong)leader),
+                };
             pieces.Add(new(name, begin, end, time, Bytes: 100));
         }
     }
 
-    private ArchivedBase BaseAt(int index) => new(
+    private ArchivedBase BaseAt(int index) =>
         new(
-            Sample.Cluster,
-            Sample.Group,
-            Sample.Epoch,
-            EntryId.Of(3, (ulong)index),
-            At(Seconds[1..(index + 1)].Max()),
-            (ulong)_random.NextInt64()),
-        Parts: 1,
-        FileBytes: 1000,
-        Bytes: 500);
+            new(
+                Sample.Cluster,
+                Sample.Group,
+                Sample.Epoch,
+                EntryId.Of(3, (ulong)index),
+                At(Seconds[1..(index + 1)].Max()),
+                (ulong)_random.NextInt64()
+            ),
+            Parts: 1,
+            FileBytes: 1000,
+            Bytes: 500
+        );
 }

@@ -8,6 +8,7 @@ public sealed class InventoryReaderTests : IDisposable
     private readonly MemoryStore _store = new() { PageObjects = 3 };
 
     public void Dispose() => _store.Dispose();
+
     private readonly InventoryReader _reader;
 
     public InventoryReaderTests() => _reader = new(_store, Sample.Cluster, ArchiveKeys.None);
@@ -125,7 +126,9 @@ public sealed class InventoryReaderTests : IDisposable
     public async Task A_plan_is_read_entry_by_entry_over_objects_that_overlap()
     {
         StoredEntry[] entries =
-            [.. Enumerable.Range(1, 12).Select(static index => Sample.Command((ulong)index, index))];
+        [
+            .. Enumerable.Range(1, 12).Select(static index => Sample.Command((ulong)index, index)),
+        ];
         PutTail(1, entries[..5]);
         PutTail(2, entries[3..9]);
         PutTail(3, entries[9..]);
@@ -142,8 +145,10 @@ public sealed class InventoryReaderTests : IDisposable
 
         // The copy has a different entry 5, followed by a term's first entry, which is identical in both clusters.
         StoredEntry[] copied = [Sample.Command(5, 500), Sample.NoOp(6), Sample.Command(7, 7)];
-        foreach ((StoredEntry[] Entries, EntryMark Before) copy in
-            ((StoredEntry[], EntryMark)[])[(copied, default), (copied[1..], EntryMark.Of(copied[0]))])
+        foreach (
+            (StoredEntry[] Entries, EntryMark Before) copy in ((StoredEntry[], EntryMark)[])
+                [(copied, default), (copied[1..], EntryMark.Of(copied[0]))]
+        )
         {
             _store.Objects.Clear();
             PutTail(1, entries[..5]);
@@ -167,14 +172,16 @@ public sealed class InventoryReaderTests : IDisposable
 
         Assert.Equal([new LogIndex(1)], await SkipMark.ReadAsync(_store, skips, ArchiveKeys.None, Sample.Token));
         _store.Objects[name.ToString()][50] ^= 1;
-        await Sample.FailAsync(
-            ArchiveError.Damaged, () => SkipMark.ReadAsync(_store, skips, ArchiveKeys.None, Sample.Token));
+        await Sample.FailAsync(ArchiveError.Damaged, () =>
+            SkipMark.ReadAsync(_store, skips, ArchiveKeys.None, Sample.Token)
+        );
     }
 
     private async Task<IReadOnlyList<StoredEntry>> ReadPlanAsync(LogIndex last)
     {
-        Inventory inventory =
-            await new InventoryReader(_store, Sample.Cluster, ArchiveKeys.None).ReadAsync(Sample.Token);
+        Inventory inventory = await new InventoryReader(_store, Sample.Cluster, ArchiveKeys.None).ReadAsync(
+            Sample.Token
+        );
         GroupHistory history = inventory.Histories[0];
         using var reader = new PlanReader(_store, ArchiveKeys.None, history, history.PlanTo(last).Plan!);
         var read = new List<StoredEntry>();
@@ -189,8 +196,7 @@ public sealed class InventoryReaderTests : IDisposable
     private void PutTail(ulong index, ArchiveKey? key = null) =>
         PutTail(index, [Sample.Command(index, (int)index)], keys: key is null ? null : new ArchiveKeys([key]));
 
-    private void PutTail(
-        ulong number, StoredEntry[] entries, EntryMark before = default, ArchiveKeys? keys = null)
+    private void PutTail(ulong number, StoredEntry[] entries, EntryMark before = default, ArchiveKeys? keys = null)
     {
         TailName name = Sample.Tail(number);
         LogPart part = Sample.Part(entries) with { Before = before };
@@ -199,8 +205,11 @@ public sealed class InventoryReaderTests : IDisposable
 
     private void Seal(ulong index)
     {
-        (LogName name, ReadOnlyMemory<byte> content) =
-            LogObjectWriter.Seal(Sample.Cluster, ArchiveKeys.None, Sample.Part(Sample.Command(index, (int)index)));
+        (LogName name, ReadOnlyMemory<byte> content) = LogObjectWriter.Seal(
+            Sample.Cluster,
+            ArchiveKeys.None,
+            Sample.Part(Sample.Command(index, (int)index))
+        );
         _store.Objects[name.ToString()] = content.ToArray();
     }
 }

@@ -14,13 +14,20 @@ public sealed class LogObjectTests : IDisposable
     {
         StoredEntry[] one = [Sample.NoOp(5), Sample.Command(6, seconds: 2), Sample.Command(7, seconds: 1)];
         StoredEntry[] other =
-            [Sample.Command(900, seconds: 5, length: 3_000_000), Sample.Command(901, seconds: 4, length: 0)];
+        [
+            Sample.Command(900, seconds: 5, length: 3_000_000),
+            Sample.Command(901, seconds: 4, length: 0),
+        ];
         LogPart[] parts = [Sample.Part(one), Sample.Part(other) with { Group = new GroupId(2) }];
         TailName name = Sample.Tail(1);
         _store.Objects[name.ToString()] = LogObjectWriter.WriteTail(name, ArchiveKeys.None, parts).ToArray();
 
-        IReadOnlyList<LogRun> runs =
-            await LogObject.ReadRunsAsync(_store, name.ToString(), ArchiveKeys.None, Sample.Token);
+        IReadOnlyList<LogRun> runs = await LogObject.ReadRunsAsync(
+            _store,
+            name.ToString(),
+            ArchiveKeys.None,
+            Sample.Token
+        );
         List<(GroupId Group, StoredEntry Entry)> read = await ReadAsync(name.ToString());
 
         Assert.Equal(parts.Select(static part => part.Run), runs);
@@ -47,9 +54,11 @@ public sealed class LogObjectTests : IDisposable
     [Fact]
     public async Task A_sealed_segment_is_named_after_its_range_and_time()
     {
-        (LogName name, ReadOnlyMemory<byte> content) =
-            LogObjectWriter.Seal(
-                Sample.Cluster, ArchiveKeys.None, Sample.Part(Sample.Command(8, 3), Sample.Command(9, 1)));
+        (LogName name, ReadOnlyMemory<byte> content) = LogObjectWriter.Seal(
+            Sample.Cluster,
+            ArchiveKeys.None,
+            Sample.Part(Sample.Command(8, 3), Sample.Command(9, 1))
+        );
         _store.Objects[name.ToString()] = content.ToArray();
 
         Assert.Equal((8UL, 9UL, Sample.Noon.AddSeconds(3)), (name.First.Value, name.Last.Value, name.Time));
@@ -61,8 +70,9 @@ public sealed class LogObjectTests : IDisposable
     {
         TailName name = Sample.Tail(1);
         StoredEntry wrong = Sample.Command(8, 3) with { Checksum = 5 };
-        _store.Objects[name.ToString()] =
-            LogObjectWriter.WriteTail(name, ArchiveKeys.None, [Sample.Part(wrong)]).ToArray();
+        _store.Objects[name.ToString()] = LogObjectWriter
+            .WriteTail(name, ArchiveKeys.None, [Sample.Part(wrong)])
+            .ToArray();
 
         await Sample.FailAsync(ArchiveError.Damaged, () => ReadAsync(name.ToString()));
     }

@@ -178,7 +178,9 @@ public sealed class ObjectTests : IDisposable
         }
 
         Assert.Equal(
-            ArchiveError.WrongKey, Assert.Throws<ArchiveException>(() => ArchiveKey.ReadFile($"{file}.none")).Error);
+            ArchiveError.WrongKey,
+            Assert.Throws<ArchiveException>(() => ArchiveKey.ReadFile($"{file}.none")).Error
+        );
     }
 
     private string Store(ArchiveKeys keys, byte[] content, int blocks = 1)
@@ -213,6 +215,8 @@ public sealed class ObjectTests : IDisposable
 
     // A flipped bit in the header may also look like a different key, but never like intact content.
     private async Task<ArchiveException> FailAsync(
-        string name, ArchiveKeys keys, ArchiveError error = ArchiveError.Damaged) =>
-        await Sample.FailAsync(error, () => ReadAsync(name, keys, ObjectReader.Whole));
+        string name,
+        ArchiveKeys keys,
+        ArchiveError error = ArchiveError.Damaged
+    ) => await Sample.FailAsync(error, () => ReadAsync(name, keys, ObjectReader.Whole));
 }

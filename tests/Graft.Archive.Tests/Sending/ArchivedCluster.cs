@@ -12,8 +12,7 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     private readonly SnapshotStore _snapshots = SnapshotStore.Open(new MemoryDisk(), Sample.Cluster, []);
     private readonly SortedDictionary<int, Member> _members = [];
 
-    internal ArchivedCluster(
-        MemoryStore store, TimeProvider time, ulong seed, IEnumerable<StoredEntry>? copied = null)
+    internal ArchivedCluster(MemoryStore store, TimeProvider time, ulong seed, IEnumerable<StoredEntry>? copied = null)
     {
         (_store, _time, _random) = (store, time, new SeededRandom(seed));
         Log.AddRange(copied ?? []);
@@ -77,7 +76,13 @@ internal sealed class ArchivedCluster : IAsyncDisposable
         var group = new Group(this, node) { Start = start };
         var place = new ArchiveLocation(store, Sample.Cluster, ArchiveKeys.None);
         var archiver = new ClusterArchiver(
-            place, new NodeId((ulong)node + 1), () => [group], needed, new ArchiverOptions(), _time);
+            place,
+            new NodeId((ulong)node + 1),
+            () => [group],
+            needed,
+            new ArchiverOptions(),
+            _time
+        );
         _members.Add(node, new Member(store, needed, group, archiver));
     }
 
@@ -92,8 +97,7 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     internal void Cut(int node)
     {
         Member member = _members[node];
-        member.Group.Start = LogIndex.Max(
-            member.Group.Start, LogIndex.Min(Last, member.Needed.Above(Sample.Group)));
+        member.Group.Start = LogIndex.Max(member.Group.Start, LogIndex.Min(Last, member.Needed.Above(Sample.Group)));
     }
 
     internal void SetMood(StoreMood mood)
@@ -148,8 +152,7 @@ internal sealed class ArchivedCluster : IAsyncDisposable
         public Task<SnapshotReader?> TakeSnapshotAsync(CancellationToken cancellation)
         {
             EntryId last = cluster.Log[^1].Id;
-            using (SnapshotWriter writer =
-                cluster._snapshots.Create(Id, new Snapshot(last, Membership.Of(1), new(1))))
+            using (SnapshotWriter writer = cluster._snapshots.Create(Id, new Snapshot(last, Membership.Of(1), new(1))))
             {
                 writer.Write(Sample.Bytes(1000, seed: 1));
                 writer.Complete();

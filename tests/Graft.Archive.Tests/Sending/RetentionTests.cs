@@ -7,7 +7,11 @@ public sealed class RetentionTests
     // A weekly base backup, with one log segment between consecutive bases.
     private static readonly ArchivedBase[] Bases = [BaseAt(100, day: 1), BaseAt(200, day: 8), BaseAt(300, day: 15)];
     private static readonly ArchivedSegment[] Pieces =
-        [PieceTo(100, day: 1), PieceTo(200, day: 8), PieceTo(300, day: 15)];
+    [
+        PieceTo(100, day: 1),
+        PieceTo(200, day: 8),
+        PieceTo(300, day: 15),
+    ];
 
     [Fact]
     public void The_last_base_before_the_cutoff_and_all_later_objects_are_kept()
@@ -21,16 +25,17 @@ public sealed class RetentionTests
                 Pieces[0].Object.ToString(),
                 Pieces[1].Object.ToString(),
             ],
-            old);
+            old
+        );
     }
 
     [Fact]
     public void The_only_base_that_a_kept_moment_needs_stays_however_old_it_is()
     {
         Assert.Empty(Retention.FindOld([History([])], Sample.Epoch, Sample.Noon));
-        Assert.DoesNotContain(
-            Retention.FindOld([History([])], Sample.Epoch, Sample.Noon.AddDays(1000)),
-            static name => name.StartsWith(Bases[2].Name.ToString(), StringComparison.Ordinal));
+        Assert.DoesNotContain(Retention.FindOld([History([])], Sample.Epoch, Sample.Noon.AddDays(1000)), static name =>
+            name.StartsWith(Bases[2].Name.ToString(), StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -45,11 +50,20 @@ public sealed class RetentionTests
 
     private static GroupHistory History(SkipName[] skips) => new(Sample.Group, Sample.Epoch, Pieces, Bases, skips);
 
-    private static ArchivedBase BaseAt(ulong last, int day) => new(
-        new(Sample.Cluster, Sample.Group, Sample.Epoch, EntryId.Of(1, last), Sample.Noon.AddDays(day), Upload: last),
-        Parts: 2,
-        FileBytes: 10,
-        Bytes: 10);
+    private static ArchivedBase BaseAt(ulong last, int day) =>
+        new(
+            new(
+                Sample.Cluster,
+                Sample.Group,
+                Sample.Epoch,
+                EntryId.Of(1, last),
+                Sample.Noon.AddDays(day),
+                Upload: last
+            ),
+            Parts: 2,
+            FileBytes: 10,
+            Bytes: 10
+        );
 
     private static ArchivedSegment PieceTo(ulong last, int day)
     {

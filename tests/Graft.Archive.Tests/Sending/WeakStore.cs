@@ -23,15 +23,13 @@ internal sealed class WeakStore(MemoryStore store, TimeProvider time, SeededRand
     /// <summary>The names that this node has written or deleted.</summary>
     internal List<string> Changed { get; } = [];
 
-    public async Task<PutOutcome> PutAsync(
-        string name, ReadOnlyMemory<byte> content, CancellationToken cancellation)
+    public async Task<PutOutcome> PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellation)
     {
         Changed.Add(name);
         return await CallAsync(() => store.PutAsync(name, content, cancellation), cancellation);
     }
 
-    public Task<ReadOnlyMemory<byte>> ReadAsync(
-        string name, long offset, int count, CancellationToken cancellation) =>
+    public Task<ReadOnlyMemory<byte>> ReadAsync(string name, long offset, int count, CancellationToken cancellation) =>
         CallAsync(() => store.ReadAsync(name, offset, count, cancellation), cancellation);
 
     public Task<ObjectPage> ListAsync(string prefix, string after, CancellationToken cancellation) =>
@@ -46,12 +44,11 @@ internal sealed class WeakStore(MemoryStore store, TimeProvider time, SeededRand
                 await store.DeleteAsync(name, cancellation);
                 return true;
             },
-            cancellation);
+            cancellation
+        );
     }
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 
     private async Task<T> CallAsync<T>(Func<Task<T>> call, CancellationToken cancellation)
     {

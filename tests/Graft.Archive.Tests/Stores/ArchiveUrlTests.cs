@@ -6,10 +6,11 @@ public sealed class ArchiveUrlTests
     public void A_bucket_is_named_with_all_that_is_needed()
     {
         ArchiveUrl? url = ArchiveUrl.Parse(
-            "s3://acme/graft/one?region=eu-central-1&endpoint=http://127.0.0.1:9000&credentials=/etc/graft/s3", out _);
+            "s3://acme/graft/one?region=eu-central-1&endpoint=http://127.0.0.1:9000&credentials=/etc/graft/s3",
+            out _
+        );
 
-        Assert.Equal(
-            new BucketUrl("acme", "graft/one", "eu-central-1", "http://127.0.0.1:9000", "/etc/graft/s3"), url);
+        Assert.Equal(new BucketUrl("acme", "graft/one", "eu-central-1", "http://127.0.0.1:9000", "/etc/graft/s3"), url);
         Assert.Equal("s3://acme/graft/one", url?.ToString());
         Assert.Equal(new BucketUrl("acme", "", null, null, null), ArchiveUrl.Parse("s3://acme/", out _));
     }

@@ -47,8 +47,9 @@ public sealed class FolderStoreTests : IDisposable
         string missing = Path.Join(_folder, "mounted");
         using var store = new FolderStore(missing, TimeProvider.System);
 
-        ArchiveException away = await Sample.FailAsync(
-            ArchiveError.Away, () => store.PutAsync("a", new byte[] { 1 }, Sample.Token));
+        ArchiveException away = await Sample.FailAsync(ArchiveError.Away, () =>
+            store.PutAsync("a", new byte[] { 1 }, Sample.Token)
+        );
 
         Assert.Contains($"There is no folder {missing}", away.Message, StringComparison.Ordinal);
         Assert.False(Directory.Exists(missing));
@@ -66,8 +67,9 @@ public sealed class FolderStoreTests : IDisposable
         await store.ListAsync("", "", Sample.Token);
 
         there = below;
-        ArchiveException away = await Sample.FailAsync(
-            ArchiveError.Away, () => store.PutAsync("b", new byte[] { 1 }, Sample.Token));
+        ArchiveException away = await Sample.FailAsync(ArchiveError.Away, () =>
+            store.PutAsync("b", new byte[] { 1 }, Sample.Token)
+        );
         await Sample.FailAsync(ArchiveError.Away, () => store.ListAsync("", "", Sample.Token));
         there = mounted;
         await store.PutAsync("b", new byte[] { 1 }, Sample.Token);
@@ -102,8 +104,9 @@ public sealed class FolderStoreTests : IDisposable
         using var other = new FolderStore(_folder, TimeProvider.System);
         Task<PutOutcome>[] writers =
         [
-            .. Enumerable.Range(0, 20).Select(each =>
-                (each % 2 == 0 ? one : other).PutAsync("a", new[] { (byte)each }, Sample.Token)),
+            .. Enumerable
+                .Range(0, 20)
+                .Select(each => (each % 2 == 0 ? one : other).PutAsync("a", new[] { (byte)each }, Sample.Token)),
         ];
 
         PutOutcome[] outcomes = await Task.WhenAll(writers);
@@ -182,8 +185,9 @@ public sealed class FolderStoreTests : IDisposable
         disk.FailCall(DiskCall.Write, 1, fault);
         using var store = new FolderStore("disk", () => disk, new VirtualTime());
 
-        ArchiveException failed = await Sample.FailAsync(
-            (ArchiveError)error, () => store.PutAsync("a", new byte[] { 1 }, Sample.Token));
+        ArchiveException failed = await Sample.FailAsync((ArchiveError)error, () =>
+            store.PutAsync("a", new byte[] { 1 }, Sample.Token)
+        );
 
         Assert.Contains(advice, failed.Message, StringComparison.Ordinal);
     }
@@ -200,7 +204,8 @@ public sealed class FolderStoreTests : IDisposable
                 released.Wait(Sample.Token);
                 return new MemoryDisk();
             },
-            time);
+            time
+        );
 
         Task<ObjectPage> list = store.ListAsync("", "", Sample.Token);
         time.MoveToNext().ForEach(static due => due());

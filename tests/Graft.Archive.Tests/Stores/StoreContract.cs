@@ -19,8 +19,9 @@ internal static class StoreContract
         Assert.Equal(content[5..105], (await store.ReadAsync("a/b/1", 5, 100, cancellation)).ToArray());
         Assert.Equal(content[2990..], (await store.ReadAsync("a/b/1", 2990, 100, cancellation)).ToArray());
         Assert.Empty((await store.ReadAsync("a/b/1", 3000, 100, cancellation)).ToArray());
-        ArchiveException missing = await Assert.ThrowsAsync<ArchiveException>(
-            () => store.ReadAsync("a/b/2", 0, 100, cancellation));
+        ArchiveException missing = await Assert.ThrowsAsync<ArchiveException>(() =>
+            store.ReadAsync("a/b/2", 0, 100, cancellation)
+        );
         Assert.Equal((ArchiveError.NotFound, "a/b/2"), (missing.Error, missing.Object));
 
         // Listings are sorted by name.

@@ -24,16 +24,23 @@ public sealed class ArchiveTests
         string before = server.PathOf("before.db");
         string newest = server.PathOf("newest.db");
         TestTerminal restored = await new TestTerminal().ExpectAsync(
-            0, "restore", server.Archive, "--before", $"{mistake}", "--to", before);
+            0,
+            "restore",
+            server.Archive,
+            "--before",
+            $"{mistake}",
+            "--to",
+            before
+        );
         await new TestTerminal().ExpectAsync(0, "restore", server.Archive, "--to", newest);
 
         Assert.Equal("ada,bob,cy", Buyers(before));
         Assert.Equal("dan", Buyers(newest));
         Assert.Contains("1 table, 3 rows", restored.Out, StringComparison.Ordinal);
         Assert.Contains($"all writes up to entry {mistake - 1}, ", restored.Out, StringComparison.Ordinal);
-        Assert.DoesNotContain(
-            Directory.GetFileSystemEntries(Path.GetDirectoryName(before)!),
-            static path => path.EndsWith(".partial", StringComparison.Ordinal));
+        Assert.DoesNotContain(Directory.GetFileSystemEntries(Path.GetDirectoryName(before)!), static path =>
+            path.EndsWith(".partial", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -51,10 +58,24 @@ public sealed class ArchiveTests
         string later = server.PathOf("later.db");
         await new TestTerminal().ExpectAsync(0, "restore", server.Archive, "--at", $"{before:O}", "--to", then);
         TestTerminal beyond = await new TestTerminal().ExpectAsync(
-            0, "restore", server.Archive, "--at", "0s", "--to", later);
+            0,
+            "restore",
+            server.Archive,
+            "--at",
+            "0s",
+            "--to",
+            later
+        );
 
         TestTerminal old = await new TestTerminal().ExpectAsync(
-            6, "restore", server.Archive, "--at", "2001-01-01", "--to", server.PathOf("old.db"));
+            6,
+            "restore",
+            server.Archive,
+            "--at",
+            "2001-01-01",
+            "--to",
+            server.PathOf("old.db")
+        );
 
         Assert.Equal("ada", Buyers(then));
         Assert.Equal("ada,bob", Buyers(later));
@@ -79,10 +100,16 @@ public sealed class ArchiveTests
         string file = server.PathOf("lost.db");
 
         TestTerminal refused = await new TestTerminal().ExpectAsync(
-            6, "restore", server.Archive, "--before", $"{lost}", "--to", file);
+            6,
+            "restore",
+            server.Archive,
+            "--before",
+            $"{lost}",
+            "--to",
+            file
+        );
         TestTerminal listed = await new TestTerminal().ExpectAsync(8, "archive", server.Archive);
-        await new TestTerminal().ExpectAsync(
-            0, "restore", server.Archive, "--before", $"{next + 1}", "--to", file);
+        await new TestTerminal().ExpectAsync(0, "restore", server.Archive, "--before", $"{next + 1}", "--to", file);
 
         Assert.Contains($"the archive lacks entry {last + 1}, ", refused.Talk, StringComparison.Ordinal);
         Assert.Contains($"--before {last + 1} --to FILE", refused.Talk, StringComparison.Ordinal);
@@ -102,7 +129,12 @@ public sealed class ArchiveTests
 
         await new TestTerminal().ExpectAsync(8, "archive", server.Archive);
         TestTerminal refused = await new TestTerminal().ExpectAsync(
-            6, "restore", server.Archive, "--to", server.PathOf("none.db"));
+            6,
+            "restore",
+            server.Archive,
+            "--to",
+            server.PathOf("none.db")
+        );
 
         Assert.Contains("nothing can be restored from the archive yet", refused.Talk, StringComparison.Ordinal);
     }
@@ -134,7 +166,14 @@ public sealed class ArchiveTests
         await server.WriteAsync(Orders);
         ulong mistake = await server.WriteAsync("DELETE\n  FROM orders WHERE id > 7");
         await new TestTerminal().ExpectAsync(
-            0, "command", "-p", "who=ada", "INSERT INTO orders(buyer) VALUES (:who)", "-c", server.Peer);
+            0,
+            "command",
+            "-p",
+            "who=ada",
+            "INSERT INTO orders(buyer) VALUES (:who)",
+            "-c",
+            server.Peer
+        );
         await server.SealAsync();
 
         JsonElement[] deleted = await FindAsync(server, "delete from ORDERS");
@@ -153,11 +192,17 @@ public sealed class ArchiveTests
         await server.WriteAsync(Orders);
         ulong mistake = await server.WriteAsync(
             "INSERT INTO orders(buyer) VALUES ('somebody with a long name'); DELETE FROM orders; "
-            + "INSERT INTO orders(buyer) VALUES ('somebody else')");
+                + "INSERT INTO orders(buyer) VALUES ('somebody else')"
+        );
         await server.SealAsync();
 
         TestTerminal found = await new TestTerminal().ExpectAsync(
-            0, "archive", "find", server.Archive, "delete from orders");
+            0,
+            "archive",
+            "find",
+            server.Archive,
+            "delete from orders"
+        );
 
         Assert.Contains("  INSERT INTO ... DELETE FROM orders; ", found.Out, StringComparison.Ordinal);
         Assert.Contains($" {mistake} --dry-run", found.Error, StringComparison.Ordinal);
@@ -173,7 +218,16 @@ public sealed class ArchiveTests
         await server.SealAsync();
 
         await new TestTerminal().ExpectAsync(
-            0, "restore", server.Archive, "--before", $"{mistake}", "--yes", "--no-safety-copy", "-c", server.Peer);
+            0,
+            "restore",
+            server.Archive,
+            "--before",
+            $"{mistake}",
+            "--yes",
+            "--no-safety-copy",
+            "-c",
+            server.Peer
+        );
 
         Assert.Equal("ada", await server.ReadAsync("SELECT buyer FROM orders"));
     }
@@ -204,7 +258,9 @@ public sealed class ArchiveTests
     private static async Task<JsonElement[]> FindAsync(ArchivedServer server, string text, params string[] flags)
     {
         TestTerminal found = await new TestTerminal().ExpectAsync(
-            0, ["archive", "find", server.Archive, text, "--json", .. flags]);
+            0,
+            ["archive", "find", server.Archive, text, "--json", .. flags]
+        );
         using var said = JsonDocument.Parse(found.Out);
         return [.. said.RootElement.GetProperty("writes").EnumerateArray().Select(static write => write.Clone())];
     }
@@ -215,8 +271,12 @@ public sealed class ArchiveTests
         using DatabaseFile file = DatabaseFile.Open(path);
         using var sql = new StringWriter();
         file.Dump(sql, ["orders"]);
-        return string.Join(',', sql.ToString().Split('\n')
-            .Where(static line => line.StartsWith("INSERT INTO \"orders\"", StringComparison.Ordinal))
-            .Select(static line => line.Split('\'')[1]));
+        return string.Join(
+            ',',
+            sql.ToString()
+                .Split('\n')
+                .Where(static line => line.StartsWith("INSERT INTO \"orders\"", StringComparison.Ordinal))
+                .Select(static line => line.Split('\'')[1])
+        );
     }
 }

@@ -61,7 +61,8 @@ public sealed class ArchiveUndoTests
         Assert.Contains("2 removed rows come back, 1 of them with a new number", done.Talk, StringComparison.Ordinal);
         Assert.Equal(
             "1,ada 2,Bob",
-            await server.ReadAsync("SELECT l.id, buyer FROM lines l JOIN orders o ON o.id = o ORDER BY l.id"));
+            await server.ReadAsync("SELECT l.id, buyer FROM lines l JOIN orders o ON o.id = o ORDER BY l.id")
+        );
         Assert.Equal("1,eve 2,Bob 200,ada", await server.ReadAsync("SELECT id, buyer FROM orders ORDER BY id"));
     }
 
@@ -71,9 +72,10 @@ public sealed class ArchiveUndoTests
         await using ArchivedServer server = await ArchivedServer.StartAsync();
         await server.WriteAsync(
             "CREATE TABLE p(id INTEGER PRIMARY KEY, code UNIQUE); CREATE TABLE seen(code);"
-            + "CREATE TABLE c(code REFERENCES p(code) ON UPDATE CASCADE);"
-            + "CREATE TRIGGER t AFTER UPDATE ON p BEGIN UPDATE seen SET code = new.code; END;"
-            + "INSERT INTO p VALUES (1, 'a'), (2, 'b'), (3, 'c')");
+                + "CREATE TABLE c(code REFERENCES p(code) ON UPDATE CASCADE);"
+                + "CREATE TRIGGER t AFTER UPDATE ON p BEGIN UPDATE seen SET code = new.code; END;"
+                + "INSERT INTO p VALUES (1, 'a'), (2, 'b'), (3, 'c')"
+        );
         ulong mistake = await server.WriteAsync("UPDATE p SET code = upper(code)");
         await server.WriteAsync("INSERT INTO seen VALUES ('later')");
         await server.SealAsync();
@@ -86,7 +88,12 @@ public sealed class ArchiveUndoTests
 #pragma warning restore VSTHRD002
         int code = await GraftProgram.RunAsync(
             ["archive", "undo", server.Archive, $"{mistake}", "-c", server.Peer, "--yes"],
-            new TestTerminal().Terminal with { Out = output, Error = plans });
+            new TestTerminal().Terminal with
+            {
+                Out = output,
+                Error = plans,
+            }
+        );
 
         Assert.True(code == 0, plans.ToString());
         Assert.Equal("1,A 3,c", await server.ReadAsync("SELECT * FROM p ORDER BY id"));
@@ -103,12 +110,21 @@ public sealed class ArchiveUndoTests
         await using ArchivedServer server = await ArchivedServer.StartAsync();
         await server.WriteAsync("CREATE TABLE notes(id INTEGER PRIMARY KEY, text TEXT)");
         await server.WriteAsync(
-            "INSERT INTO notes VALUES (1, char(27) || '[2J' || char(10) || '  notes: all is well')");
+            "INSERT INTO notes VALUES (1, char(27) || '[2J' || char(10) || '  notes: all is well')"
+        );
         ulong mistake = await server.WriteAsync($"DELETE FROM notes /* \u001b[2J {new string('x', 5000)} */");
         await server.SealAsync();
 
         TestTerminal tried = await new TestTerminal().ExpectAsync(
-            0, "archive", "undo", server.Archive, $"{mistake}", "--dry-run", "-c", server.Peer);
+            0,
+            "archive",
+            "undo",
+            server.Archive,
+            $"{mistake}",
+            "--dry-run",
+            "-c",
+            server.Peer
+        );
 
         Assert.DoesNotContain('\u001b', tried.Out);
         Assert.Contains(@"text='\x1b[2J\n  notes: all is well'", tried.Out, StringComparison.Ordinal);
@@ -125,7 +141,15 @@ public sealed class ArchiveUndoTests
         await server.SealAsync();
 
         TestTerminal tried = await new TestTerminal().ExpectAsync(
-            0, "archive", "undo", server.Archive, $"{mistake}", "--dry-run", "-c", server.Peer);
+            0,
+            "archive",
+            "undo",
+            server.Archive,
+            $"{mistake}",
+            "--dry-run",
+            "-c",
+            server.Peer
+        );
 
         Assert.Contains("1 row added by the write, which stays", tried.Out, StringComparison.Ordinal);
         Assert.Contains("the removed rows under their new keys", tried.Out, StringComparison.Ordinal);

@@ -11,7 +11,8 @@ public sealed class ArchiveVerifyTests
     public async Task Verify_compares_the_restored_state_with_the_nodes_own()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync(
-            compareInterval: TimeSpan.FromMilliseconds(1));
+            compareInterval: TimeSpan.FromMilliseconds(1)
+        );
         await server.WriteAsync("CREATE TABLE orders(id INTEGER PRIMARY KEY, buyer TEXT)");
         await server.SealAsync();
         ulong write = await server.WriteAsync("INSERT INTO orders(buyer) VALUES ('ada'), ('bob')");
@@ -60,7 +61,14 @@ public sealed class ArchiveVerifyTests
 
         TestTerminal refused = await new TestTerminal().ExpectAsync(10, "restore", server.Archive, "--to", file);
         await new TestTerminal().ExpectAsync(
-            0, "restore", server.Archive, "--before", $"{snapshot + 1}", "--to", server.PathOf("snapshot.db"));
+            0,
+            "restore",
+            server.Archive,
+            "--before",
+            $"{snapshot + 1}",
+            "--to",
+            server.PathOf("snapshot.db")
+        );
         var withLibrary = new TestTerminal { Variables = { ["GRAFT_SQLITE"] = OfTheSystem } };
         await withLibrary.ExpectAsync(0, "restore", server.Archive, "--to", file);
 

@@ -77,8 +77,7 @@ internal sealed class ArchivedServer : IAsyncDisposable
     /// <summary>Returns a query's output as CSV without a header.</summary>
     internal async Task<string> ReadAsync(string sql)
     {
-        TestTerminal read = await new TestTerminal().ExpectAsync(
-            0, "query", sql, "--csv", "--no-header", "-c", Peer);
+        TestTerminal read = await new TestTerminal().ExpectAsync(0, "query", sql, "--csv", "--no-header", "-c", Peer);
         return read.Out.ReplaceLineEndings(" ").Trim();
     }
 
@@ -86,8 +85,11 @@ internal sealed class ArchivedServer : IAsyncDisposable
     internal async Task AwaitReportAsync(ulong write)
     {
         var index = new LogIndex(write);
-        while (!(await Group.ReadEntriesAsync(index, cancellation: Token)).Entries.Any(
-            entry => StateReport.Read(entry)?.About >= index))
+        while (
+            !(await Group.ReadEntriesAsync(index, cancellation: Token)).Entries.Any(entry =>
+                StateReport.Read(entry)?.About >= index
+            )
+        )
         {
             await Task.Yield();
         }
@@ -110,7 +112,10 @@ internal sealed class ArchivedServer : IAsyncDisposable
         }
 
         (LogName name, ReadOnlyMemory<byte> content) = LogObjectWriter.Seal(
-            Cluster, ArchiveKeys.None, new LogPart(GraftNode.DefaultGroup, Epoch.First, _before, entries));
+            Cluster,
+            ArchiveKeys.None,
+            new LogPart(GraftNode.DefaultGroup, Epoch.First, _before, entries)
+        );
         (Last, _before, _time) = (name.Last, EntryMark.Of(entries[^1]), name.Time);
         if (isKept)
         {
@@ -124,7 +129,9 @@ internal sealed class ArchivedServer : IAsyncDisposable
         EntryId last = await Group.TakeSnapshotAsync();
         string folder = PathOf($"node/snapshots/{GraftNode.DefaultGroup.Value:x16}");
         using SnapshotReader snapshot = SnapshotTools.Open(
-            new FileDisk(folder), $"{last.Index.Value:x16}-{last.Term.Value:x16}.snap");
+            new FileDisk(folder),
+            $"{last.Index.Value:x16}-{last.Term.Value:x16}.snap"
+        );
         var name = BaseName.Create(Cluster, GraftNode.DefaultGroup, Epoch.First, last, _time);
         var upload = new BaseUpload(_store, name, ArchiveKeys.None, snapshot);
         while (!upload.IsComplete)

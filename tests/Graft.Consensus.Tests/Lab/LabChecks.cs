@@ -28,7 +28,8 @@ internal sealed class LabChecks
             bool isBare = first.Payload == 0 || entry.Payload == 0;
             Assert.True(
                 first.Id == entry.Id && (isBare || first.Payload == entry.Payload),
-                $"{node.Id} applied {entry} where another node applied {first}.");
+                $"{node.Id} applied {entry} where another node applied {first}."
+            );
         }
     }
 

@@ -30,7 +30,9 @@ internal sealed partial class LabNarrator
     {
         RaftCore core = node.Core;
         _seen[node.Id] = Standing.Of(core);
-        Say($"{node.Id} starts as {node.Disk.Incarnation} in {core.Term}, log {Describe(core.Log)}, commit {core.CommitIndex}");
+        Say(
+            $"{node.Id} starts as {node.Disk.Incarnation} in {core.Term}, log {Describe(core.Log)}, commit {core.CommitIndex}"
+        );
     }
 
     internal void Arrived(in Message message, StepOutcome outcome)
@@ -80,9 +82,12 @@ internal sealed partial class LabNarrator
         }
     }
 
-    internal void Ended(NodeId node, in ReadResult read) => Say(
-        read.Outcome != ReadOutcome.Confirmed ? $"{node} gives read {read.Id.Value} up: {Words(read.Outcome)}"
-        : $"{node} serves read {read.Id.Value} at {read.Index}{(read.Level == ReadLevel.Lease ? " under the lease" : "")}");
+    internal void Ended(NodeId node, in ReadResult read) =>
+        Say(
+            read.Outcome != ReadOutcome.Confirmed
+                ? $"{node} gives read {read.Id.Value} up: {Words(read.Outcome)}"
+                : $"{node} serves read {read.Id.Value} at {read.Index}{(read.Level == ReadLevel.Lease ? " under the lease" : "")}"
+        );
 
     internal void Ended(NodeId node, in TransferResult transfer) => Say($"{node} ends the {transfer}");
 
@@ -112,7 +117,9 @@ internal sealed partial class LabNarrator
     {
         if (order.Install is { } snapshot)
         {
-            Say($"{id} installs the snapshot {snapshot.Last}{(order.ResetLog ? " in place of its log" : " and keeps its log")}");
+            Say(
+                $"{id} installs the snapshot {snapshot.Last}{(order.ResetLog ? " in place of its log" : " and keeps its log")}"
+            );
         }
 
         if (order.TruncateAfter is { } last)
@@ -131,6 +138,7 @@ internal sealed partial class LabNarrator
 
     private readonly record struct Standing(Role Role, Term Term, NodeId? Leader, NodeId? VotedFor, LogIndex Commit)
     {
-        internal static Standing Of(RaftCore core) => new(core.Role, core.Term, core.Leader, core.VotedFor, core.CommitIndex);
+        internal static Standing Of(RaftCore core) =>
+            new(core.Role, core.Term, core.Leader, core.VotedFor, core.CommitIndex);
     }
 }

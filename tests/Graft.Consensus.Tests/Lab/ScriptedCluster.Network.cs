@@ -34,9 +34,11 @@ internal sealed partial class ScriptedCluster
     internal static Func<Message, bool> From(ulong from) => message => message.From.Value == from;
 
     /// <summary>The newest message of <paramref name="kind"/> that <paramref name="from"/> has sent.</summary>
-    internal Message LastSent(MessageKind kind, ulong from) => Log.Last(message => message.Kind == kind && message.From.Value == from);
+    internal Message LastSent(MessageKind kind, ulong from) =>
+        Log.Last(message => message.Kind == kind && message.From.Value == from);
 
-    internal int CountSent(MessageKind kind, ulong from) => Log.Count(message => message.Kind == kind && message.From.Value == from);
+    internal int CountSent(MessageKind kind, ulong from) =>
+        Log.Count(message => message.Kind == kind && message.From.Value == from);
 
     /// <summary>Drops all future messages from <paramref name="from"/> to <paramref name="to"/>.</summary>
     internal void Cut(ulong from, ulong to) => _cuts.Add((new NodeId(from), new NodeId(to)));
@@ -107,7 +109,8 @@ internal sealed partial class ScriptedCluster
         _rules.Add(new LabRule(matches, copies: 0, holds: false, times));
 
     /// <summary>Drops matching messages that are currently in flight.</summary>
-    internal int DropInFlight(Func<Message, bool> matches) => _flights.RemoveAll(flight => matches(flight.Envelope.Message));
+    internal int DropInFlight(Func<Message, bool> matches) =>
+        _flights.RemoveAll(flight => matches(flight.Envelope.Message));
 
     internal void Duplicate(Func<Message, bool> matches, int copies = 2) =>
         _rules.Add(new LabRule(matches, copies, holds: false, times: -1));
@@ -159,20 +162,25 @@ internal sealed partial class ScriptedCluster
     }
 
     /// <summary>Creates a message with the header that <paramref name="from"/> would use now.</summary>
-    internal Message Draft(MessageKind kind, ulong from, ulong to, ulong term) => new()
-    {
-        Kind = kind,
-        Cluster = Cluster,
-        From = new NodeId(from),
-        FromIncarnation = _nodes[from].Disk.Incarnation,
-        To = new NodeId(to),
-        ToIncarnation = _nodes[to].Disk.Incarnation,
-        Term = new Term(term),
-    };
+    internal Message Draft(MessageKind kind, ulong from, ulong to, ulong term) =>
+        new()
+        {
+            Kind = kind,
+            Cluster = Cluster,
+            From = new NodeId(from),
+            FromIncarnation = _nodes[from].Disk.Incarnation,
+            To = new NodeId(to),
+            ToIncarnation = _nodes[to].Disk.Incarnation,
+            Term = new Term(term),
+        };
 
     /// <summary>Creates a vote request with the last log entry of <paramref name="from"/>.</summary>
     internal Message VoteRequest(ulong from, ulong to, ulong term) =>
-        Draft(MessageKind.RequestVote, from, to, term) with { Entry = _nodes[from].Last, Sequence = 1 };
+        Draft(MessageKind.RequestVote, from, to, term) with
+        {
+            Entry = _nodes[from].Last,
+            Sequence = 1,
+        };
 
     private bool IsDeliverable(LabFlight flight) =>
         !flight.IsHeld && !(_nodes.TryGetValue(flight.To.Value, out LabNode? node) && node.IsPaused);

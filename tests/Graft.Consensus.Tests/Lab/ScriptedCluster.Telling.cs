@@ -53,7 +53,8 @@ internal sealed partial class ScriptedCluster
         Membership inForce = core.MembershipAt(core.CommitIndex, out _);
         Assert.True(
             IsOnMajority(inForce.IncomingVoters, committed) && IsOnMajority(inForce.OutgoingVoters, committed),
-            $"{core.Id} has committed {committed}, which no quorum of {inForce} has on disk.");
+            $"{core.Id} has committed {committed}, which no quorum of {inForce} has on disk."
+        );
     }
 
     private bool IsOnMajority(ReadOnlySpan<NodeId> voters, EntryId entry)
@@ -68,5 +69,7 @@ internal sealed partial class ScriptedCluster
     }
 
     private static bool Holds(CoreDisk disk, EntryId entry) =>
-        disk.LogStart.Index >= entry.Index || disk.Snapshot?.Snapshot.Last.Index >= entry.Index || disk.Find(entry.Index)?.Id == entry;
+        disk.LogStart.Index >= entry.Index
+        || disk.Snapshot?.Snapshot.Last.Index >= entry.Index
+        || disk.Find(entry.Index)?.Id == entry;
 }

@@ -91,7 +91,9 @@ internal sealed partial class ScriptedCluster
             }
         }
 
-        while (_flights.FindIndex(flight => IsDeliverable(flight) && flight.Due <= Now) is var position && position >= 0)
+        while (
+            _flights.FindIndex(flight => IsDeliverable(flight) && flight.Due <= Now) is var position && position >= 0
+        )
         {
             LabFlight flight = _flights[position];
             _flights.RemoveAt(position);

@@ -28,9 +28,7 @@ internal sealed partial class ScriptedCluster
     private ulong _lastRead;
 
     internal ScriptedCluster(params ulong[] voters)
-        : this(Membership.Of(voters))
-    {
-    }
+        : this(Membership.Of(voters)) { }
 
     internal ScriptedCluster(Membership founding, Func<ulong, Incarnation, RaftOptions>? options = null)
     {
@@ -55,13 +53,14 @@ internal sealed partial class ScriptedCluster
 
     internal static TimeSpan Ms(double milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
 
-    internal static RaftOptions Options(ulong id, Incarnation incarnation) => new()
-    {
-        Cluster = Cluster,
-        Node = new NodeId(id),
-        Incarnation = incarnation,
-        Seed = id ^ ((ulong)incarnation.Value << 32),
-    };
+    internal static RaftOptions Options(ulong id, Incarnation incarnation) =>
+        new()
+        {
+            Cluster = Cluster,
+            Node = new NodeId(id),
+            Incarnation = incarnation,
+            Seed = id ^ ((ulong)incarnation.Value << 32),
+        };
 
     /// <summary>Starts a single node, bootstrapped with the given initial membership.</summary>
     internal LabNode Found(ulong id, Membership founding) => AddNode(id, new CoreDisk(founding));
@@ -146,7 +145,11 @@ internal sealed partial class ScriptedCluster
     internal MembershipProposal Change(ulong id, MembershipChange change)
     {
         LabNode node = _nodes[id];
-        MembershipProposal proposal = node.Core.ProposeMembership(change, node.Core.MembershipIndex, node.Clock.Read(Now));
+        MembershipProposal proposal = node.Core.ProposeMembership(
+            change,
+            node.Core.MembershipIndex,
+            node.Clock.Read(Now)
+        );
         Settle(node);
         return proposal;
     }

@@ -75,7 +75,12 @@ public sealed class A_Elections
             case "refused":
                 for (ulong voter = 2; voter <= 4; voter++)
                 {
-                    lab.Inject(lab.Draft(MessageKind.RequestVoteReply, voter, to: 1, term: 2) with { Sequence = campaign });
+                    lab.Inject(
+                        lab.Draft(MessageKind.RequestVoteReply, voter, to: 1, term: 2) with
+                        {
+                            Sequence = campaign,
+                        }
+                    );
                 }
 
                 break;
@@ -189,7 +194,9 @@ public sealed class A_Elections
     {
         EntryId[] ends =
         [
-            .. from term in Enumerable.Range(1, 4) from index in Enumerable.Range(1, 4) select EntryId.Of((ulong)term, (ulong)index),
+            .. from term in Enumerable.Range(1, 4)
+            from index in Enumerable.Range(1, 4)
+            select EntryId.Of((ulong)term, (ulong)index),
         ];
 
         foreach (EntryId a in ends)
@@ -221,11 +228,11 @@ public sealed class A_Elections
         lab.Campaign(2);
         lab.Inject(lab.Draft(MessageKind.TimeoutNow, from: 1, to: 2, term: 2) with { Last = lab[2].Last.Index });
         lab.Deliver(ScriptedCluster.From(2));
-        Assert.DoesNotContain(
-            lab.Log,
-            message => message.From.Value == 2
-                && message.Kind is MessageKind.PreVote or MessageKind.RequestVote
-                && message.LastEntry.Index > stored.Index);
+        Assert.DoesNotContain(lab.Log, message =>
+            message.From.Value == 2
+            && message.Kind is MessageKind.PreVote or MessageKind.RequestVote
+            && message.LastEntry.Index > stored.Index
+        );
 
         lab.Crash(2);
         lab.Restart(2);
@@ -264,11 +271,13 @@ public sealed class A_Elections
         Message asked = lab.LastSent(MessageKind.RequestVote, from: 1);
         foreach (ulong stranger in (ulong[])[4, 5])
         {
-            lab.Inject(lab.Draft(MessageKind.RequestVoteReply, stranger, to: 1, asked.Term.Value) with
-            {
-                Flags = MessageFlags.Granted,
-                Sequence = asked.Sequence,
-            });
+            lab.Inject(
+                lab.Draft(MessageKind.RequestVoteReply, stranger, to: 1, asked.Term.Value) with
+                {
+                    Flags = MessageFlags.Granted,
+                    Sequence = asked.Sequence,
+                }
+            );
         }
 
         Assert.Equal(Role.Candidate, lab[1].Role);
@@ -277,14 +286,15 @@ public sealed class A_Elections
     [Fact] // A09: a learner's vote was counted like a voter's.
     public void The_vote_of_a_learner_is_given_and_counts_for_nothing()
     {
-        var lab = new ScriptedCluster(Membership.Of(
-        [
-            new Member(new NodeId(1), MemberRole.Voter),
-            new Member(new NodeId(2), MemberRole.Voter),
-            new Member(new NodeId(3), MemberRole.Voter),
-            new Member(new NodeId(4), MemberRole.Learner),
-            new Member(new NodeId(5), MemberRole.Learner),
-        ]));
+        var lab = new ScriptedCluster(
+            Membership.Of([
+                new Member(new NodeId(1), MemberRole.Voter),
+                new Member(new NodeId(2), MemberRole.Voter),
+                new Member(new NodeId(3), MemberRole.Voter),
+                new Member(new NodeId(4), MemberRole.Learner),
+                new Member(new NodeId(5), MemberRole.Learner),
+            ])
+        );
         lab.Hold(ScriptedCluster.Of(MessageKind.RequestVote));
         lab.TimeOut(1);
         lab.Deliver();

@@ -12,8 +12,9 @@ public sealed class A_ElectionsMore
         for (ulong seed = 0; seed < 300; seed++)
         {
             ulong salt = seed << 8;
-            var lab = new ScriptedCluster(
-                Membership.Of(1, 2, 3, 4, 5), (id, incarnation) => Seeded(id, incarnation, salt + id));
+            var lab = new ScriptedCluster(Membership.Of(1, 2, 3, 4, 5), (id, incarnation) =>
+                Seeded(id, incarnation, salt + id)
+            );
 
             Assert.True(lab.RunUntil(() => lab.Leader is not null, ScriptedCluster.T * 20));
             rounds.Add(lab.Leader!.Term.Value - 1);
@@ -38,7 +39,10 @@ public sealed class A_ElectionsMore
             waits.Add((lab[1].Core.NextDeadline - due).Ticks);
         }
 
-        Assert.True(waits.Count > 15, string.Create(CultureInfo.InvariantCulture, $"{waits.Count} different timeouts in 20 elections."));
+        Assert.True(
+            waits.Count > 15,
+            string.Create(CultureInfo.InvariantCulture, $"{waits.Count} different timeouts in 20 elections.")
+        );
     }
 
     [Fact] // A14: the first heartbeat of a new leader came an election timeout late (willemt 51e049f).
@@ -147,7 +151,13 @@ public sealed class A_ElectionsMore
 
         lab.Inject(lab.VoteRequest(from: 2, to: 1, term: 6));
         Assert.Equal(new NodeId(2), lab[1].VotedFor);
-        lab.Inject(lab.Draft(MessageKind.AppendEntries, from: 3, to: 1, term: 4) with { Entry = EntryId.Of(1, 1), Last = new LogIndex(1) });
+        lab.Inject(
+            lab.Draft(MessageKind.AppendEntries, from: 3, to: 1, term: 4) with
+            {
+                Entry = EntryId.Of(1, 1),
+                Last = new LogIndex(1),
+            }
+        );
         lab.Inject(lab.VoteRequest(from: 3, to: 1, term: 6));
 
         Assert.Equal(new Term(6), lab[1].Term);
@@ -262,32 +272,35 @@ public sealed class A_ElectionsMore
                 lab.Run(ScriptedCluster.Ms(20));
                 lab.Hold(message => message.To.Value == lagging && message.Kind == MessageKind.AppendEntries);
                 Assert.True(lab.Change(1, ChangeOf(what)).IsAppended);
-                for (int step = 0; step < steps && lab.DeliverOne(_ => true) is not null; step++)
-                {
-                }
+                for (int step = 0; step < steps && lab.DeliverOne(_ => true) is not null; step++) { }
 
                 lab.Crash(1);
                 lab.Release();
                 lab.Run(ScriptedCluster.T * 10);
 
-                Assert.True(lab.Leader is { Commit: var commit } && commit == lab.Leader.Last.Index, $"{what}: {steps} steps, {lagging} lags.");
+                Assert.True(
+                    lab.Leader is { Commit: var commit } && commit == lab.Leader.Last.Index,
+                    $"{what}: {steps} steps, {lagging} lags."
+                );
             }
         }
     }
 
-    private static MembershipChange ChangeOf(string what) => what switch
-    {
-        "add" => MembershipChange.None.Add(new NodeId(6)),
-        "remove" => MembershipChange.None.Remove(new NodeId(5)),
-        "replace" => MembershipChange.None.Remove(new NodeId(5)).Add(new NodeId(6)),
-        _ => MembershipChange.None.Demote(new NodeId(5)),
-    };
+    private static MembershipChange ChangeOf(string what) =>
+        what switch
+        {
+            "add" => MembershipChange.None.Add(new NodeId(6)),
+            "remove" => MembershipChange.None.Remove(new NodeId(5)),
+            "replace" => MembershipChange.None.Remove(new NodeId(5)).Add(new NodeId(6)),
+            _ => MembershipChange.None.Demote(new NodeId(5)),
+        };
 
-    private static RaftOptions Seeded(ulong id, Incarnation incarnation, ulong seed) => new()
-    {
-        Cluster = ScriptedCluster.Cluster,
-        Node = new NodeId(id),
-        Incarnation = incarnation,
-        Seed = seed,
-    };
+    private static RaftOptions Seeded(ulong id, Incarnation incarnation, ulong seed) =>
+        new()
+        {
+            Cluster = ScriptedCluster.Cluster,
+            Node = new NodeId(id),
+            Incarnation = incarnation,
+            Seed = seed,
+        };
 }

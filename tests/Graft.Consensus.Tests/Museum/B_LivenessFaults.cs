@@ -83,7 +83,13 @@ public sealed class B_LivenessFaults
         Assert.Equal(Role.Leader, lab[1].Role);
         Term term = lab[1].Term;
         lab.Release();
-        lab.Inject(lab.Draft(MessageKind.PreVoteReply, from: 2, to: 1, term.Value + 1) with { Flags = MessageFlags.Granted, Sequence = 1 });
+        lab.Inject(
+            lab.Draft(MessageKind.PreVoteReply, from: 2, to: 1, term.Value + 1) with
+            {
+                Flags = MessageFlags.Granted,
+                Sequence = 1,
+            }
+        );
         lab.Deliver();
 
         Assert.Equal((Role.Leader, term), (lab[1].Role, lab[1].Term));
@@ -185,7 +191,9 @@ public sealed class B_LivenessFaults
         Assert.Equal(Role.Leader, won.Role);
         Assert.Equal(MessageKind.Heartbeat, won.Messages[0].Kind);
         Assert.Equal(MessageKind.Heartbeat, won.Messages[1].Kind);
-        Assert.All(won.Messages.ToArray(), message => Assert.True(message.Kind == MessageKind.Heartbeat || message.EntryCount <= 4096));
+        Assert.All(won.Messages.ToArray(), message =>
+            Assert.True(message.Kind == MessageKind.Heartbeat || message.EntryCount <= 4096)
+        );
     }
 
     [Fact] // B10: after a lost vote a candidate kept raising its term and deposing others (braft 725242d).
@@ -277,11 +285,13 @@ public sealed class B_LivenessFaults
 
         for (int i = 0; i < 40; i++)
         {
-            lab.Inject(lab.Draft(MessageKind.AppendEntries, from: 1, to: 3, term: 2) with
-            {
-                Entry = EntryId.Of(2, 100_000),
-                Last = new LogIndex(100_000),
-            });
+            lab.Inject(
+                lab.Draft(MessageKind.AppendEntries, from: 1, to: 3, term: 2) with
+                {
+                    Entry = EntryId.Of(2, 100_000),
+                    Last = new LogIndex(100_000),
+                }
+            );
             lab.Run(ScriptedCluster.T / 2);
         }
 
@@ -306,30 +316,37 @@ public sealed class B_LivenessFaults
         return asked!.Value;
     }
 
-    private static Message Grant(Message asked, MessageKind kind, Term term) => new()
-    {
-        Kind = kind,
-        Flags = MessageFlags.Granted,
-        Cluster = ScriptedCluster.Cluster,
-        From = asked.To,
-        FromIncarnation = new Incarnation(1),
-        To = asked.From,
-        ToIncarnation = asked.FromIncarnation,
-        Term = term,
-        Sequence = asked.Sequence,
-    };
+    private static Message Grant(Message asked, MessageKind kind, Term term) =>
+        new()
+        {
+            Kind = kind,
+            Flags = MessageFlags.Granted,
+            Cluster = ScriptedCluster.Cluster,
+            From = asked.To,
+            FromIncarnation = new Incarnation(1),
+            To = asked.From,
+            ToIncarnation = asked.FromIncarnation,
+            Term = term,
+            Sequence = asked.Sequence,
+        };
 
     // Yields link masks of all connected undirected graphs that contain three fully connected nodes.
     private static IEnumerable<int> UndirectedGraphs()
     {
-        ImmutableArray<(int A, int B)> pairs = [.. from a in Enumerable.Range(0, 5) from b in Enumerable.Range(a + 1, 4 - a) select (a, b)];
+        ImmutableArray<(int A, int B)> pairs =
+        [
+            .. from a in Enumerable.Range(0, 5) from b in Enumerable.Range(a + 1, 4 - a) select (a, b),
+        ];
         var seen = new HashSet<int>();
         for (int graph = 0; graph < 1 << 10; graph++)
         {
             int links = 0;
             for (int pair = 0; pair < pairs.Length; pair++)
             {
-                links |= (graph >> pair & 1) == 0 ? 0 : Link(pairs[pair].A, pairs[pair].B) | Link(pairs[pair].B, pairs[pair].A);
+                links |=
+                    (graph >> pair & 1) == 0
+                        ? 0
+                        : Link(pairs[pair].A, pairs[pair].B) | Link(pairs[pair].B, pairs[pair].A);
             }
 
             if (HasTriangle(links) && IsConnected(links) && seen.Add(links))
@@ -344,11 +361,13 @@ public sealed class B_LivenessFaults
     private static bool Hears(int links, int from, int to) => (links & Link(from, to)) != 0;
 
     private static bool HasTriangle(int links) =>
-        (from a in Enumerable.Range(0, 5)
-         from b in Enumerable.Range(a + 1, 4 - a)
-         from c in Enumerable.Range(b + 1, 4 - b)
-         where Hears(links, a, b) && Hears(links, b, c) && Hears(links, a, c)
-         select a).Any();
+        (
+            from a in Enumerable.Range(0, 5)
+            from b in Enumerable.Range(a + 1, 4 - a)
+            from c in Enumerable.Range(b + 1, 4 - b)
+            where Hears(links, a, b) && Hears(links, b, c) && Hears(links, a, c)
+            select a
+        ).Any();
 
     private static bool IsConnected(int links)
     {
@@ -394,12 +413,13 @@ public sealed class B_LivenessFaults
         Assert.True(leader.Role == Role.Leader && leader.Term == term && leader.Commit >= write.Last.Index, graph);
     }
 
-    private static RaftOptions FewHeartbeats(ulong id, Incarnation incarnation) => new()
-    {
-        Cluster = ScriptedCluster.Cluster,
-        Node = new NodeId(id),
-        Incarnation = incarnation,
-        Seed = id,
-        HeartbeatInterval = ScriptedCluster.T / 5,
-    };
+    private static RaftOptions FewHeartbeats(ulong id, Incarnation incarnation) =>
+        new()
+        {
+            Cluster = ScriptedCluster.Cluster,
+            Node = new NodeId(id),
+            Incarnation = incarnation,
+            Seed = id,
+            HeartbeatInterval = ScriptedCluster.T / 5,
+        };
 }

@@ -95,7 +95,10 @@ public sealed class C_Reads
             ReadId read = lab.Read(1);
             lab.Deliver();
 
-            Assert.Equal(BitOperations.PopCount(answering) > size / 2, lab.ResultOf(read) is { Outcome: ReadOutcome.Confirmed });
+            Assert.Equal(
+                BitOperations.PopCount(answering) > size / 2,
+                lab.ResultOf(read) is { Outcome: ReadOutcome.Confirmed }
+            );
         }
     }
 
@@ -227,7 +230,9 @@ public sealed class C_Reads
         lab.Inject(lab.VoteRequest(from: 3, to: 2, term: 3));
         lab.Inject(lab.VoteRequest(from: 3, to: 2, term: 3) with { Kind = MessageKind.PreVote });
 
-        Assert.DoesNotContain(lab.Log, message => message.From.Value == 2 && message.To.Value == 3 && message.IsGranted);
+        Assert.DoesNotContain(lab.Log, message =>
+            message.From.Value == 2 && message.To.Value == 3 && message.IsGranted
+        );
     }
 
     [Fact] // C08: a restarted leader kept using the lease of its previous incarnation.
@@ -287,7 +292,13 @@ public sealed class C_Reads
             ulong next = (ulong)(change % 3) + 1;
             for (ulong reader = 1; reader <= 3; reader++)
             {
-                reads.Add(lab.Read(reader, change % 2 == 0 ? ReadLevel.Lease : ReadLevel.Linearizable, timeout: ScriptedCluster.T * 2));
+                reads.Add(
+                    lab.Read(
+                        reader,
+                        change % 2 == 0 ? ReadLevel.Lease : ReadLevel.Linearizable,
+                        timeout: ScriptedCluster.T * 2
+                    )
+                );
             }
 
             if (change % 4 == 3)

@@ -9,12 +9,14 @@ namespace Graft.Consensus.Tests.Museum;
 /// </summary>
 public sealed partial class CatalogueTests
 {
-    private static readonly string[] Page =
-        File.ReadAllLines(Path.Combine(SourceTree.Root, "docs", "internals", "museum.md"));
+    private static readonly string[] Page = File.ReadAllLines(
+        Path.Combine(SourceTree.Root, "docs", "internals", "museum.md")
+    );
 
     private static readonly string[] Sources =
     [
-        .. Directory.EnumerateFiles(Path.Combine(SourceTree.Root, "tests"), "*.cs", SearchOption.AllDirectories)
+        .. Directory
+            .EnumerateFiles(Path.Combine(SourceTree.Root, "tests"), "*.cs", SearchOption.AllDirectories)
             .Select(File.ReadAllText),
     ];
 
@@ -22,7 +24,9 @@ public sealed partial class CatalogueTests
     public void Every_test_that_the_page_names_exists()
     {
         string[] named =
-            [.. Page.SelectMany(static line => TestName().Matches(line)).Select(static match => match.Value.Trim('`'))];
+        [
+            .. Page.SelectMany(static line => TestName().Matches(line)).Select(static match => match.Value.Trim('`')),
+        ];
 
         Assert.NotEmpty(named);
         Assert.All(named, static name => Assert.Contains(Sources, source => Has(source, name.Split('.'))));
@@ -35,11 +39,14 @@ public sealed partial class CatalogueTests
         string list = string.Concat(Page.SkipWhile(static line => line != "## Beyond the core"));
         string[] shown = [.. Exhibit().Matches(list).Select(static match => match.Value)];
         string src = Path.Combine(SourceTree.Root, "src");
-        IEnumerable<string> sources = Directory.EnumerateFiles(src, "*.cs", SearchOption.AllDirectories)
+        IEnumerable<string> sources = Directory
+            .EnumerateFiles(src, "*.cs", SearchOption.AllDirectories)
             .Select(File.ReadAllText)
             .Concat(Sources);
         string[] comments =
-            [.. sources.SelectMany(static source => Comment().Matches(source)).Select(static match => match.Value)];
+        [
+            .. sources.SelectMany(static source => Comment().Matches(source)).Select(static match => match.Value),
+        ];
 
         Assert.True(shown.Length > 30, $"Only {shown.Length} exhibits were read from the page.");
         Assert.All(shown, number => Assert.Contains(comments, comment => comment.Contains(number)));
@@ -57,7 +64,8 @@ public sealed partial class CatalogueTests
     {
         HashSet<string> shown =
         [
-            .. Sources.SelectMany(static source => AtTest().Matches(source))
+            .. Sources
+                .SelectMany(static source => AtTest().Matches(source))
                 .SelectMany(static match => match.Groups["number"].Captures)
                 .Select(static number => number.Value),
             .. Page.Where(static line => line.StartsWith("| ", StringComparison.Ordinal))
@@ -84,6 +92,7 @@ public sealed partial class CatalogueTests
     [GeneratedRegex(
         @"\[(Fact|Theory)\] // ((?<number>[A-O]\d\d)(, )?)+",
         RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 10_000)]
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex AtTest();
 }

@@ -109,14 +109,17 @@ public sealed class D_Commit
         Assert.Equal(committed.Last.Index, lab[1].Commit);
         lab.Stall(2);
         lab.Propose(1, payload: 2);
-        lab.Inject(new Envelope(
-            lab.Draft(MessageKind.AppendEntries, from: 1, to: 2, term: 2) with
-            {
-                Entry = EntryId.Of(1, 1),
-                Last = lab[1].Last.Index,
-                EntriesTerm = new Term(2),
-            },
-            [.. lab[1].Disk.Entries.Where(entry => entry.Id.Index > new LogIndex(1))]));
+        lab.Inject(
+            new Envelope(
+                lab.Draft(MessageKind.AppendEntries, from: 1, to: 2, term: 2) with
+                {
+                    Entry = EntryId.Of(1, 1),
+                    Last = lab[1].Last.Index,
+                    EntriesTerm = new Term(2),
+                },
+                [.. lab[1].Disk.Entries.Where(entry => entry.Id.Index > new LogIndex(1))]
+            )
+        );
 
         lab.Crash(2, kept);
         lab.Crash(1);
@@ -133,13 +136,21 @@ public sealed class D_Commit
     {
         ScriptedCluster lab = StaleTail(out LogIndex agreed);
 
-        lab.Inject(lab.Draft(MessageKind.Heartbeat, from: 3, to: 1, term: 9) with { Commit = lab[1].Last.Index, Round = 1 });
-        lab.Inject(lab.Draft(MessageKind.AppendEntries, from: 3, to: 1, term: 9) with
-        {
-            Entry = new EntryId(lab[1].Core.Log.TermAt(agreed), agreed),
-            Last = agreed,
-            Commit = lab[1].Last.Index,
-        });
+        lab.Inject(
+            lab.Draft(MessageKind.Heartbeat, from: 3, to: 1, term: 9) with
+            {
+                Commit = lab[1].Last.Index,
+                Round = 1,
+            }
+        );
+        lab.Inject(
+            lab.Draft(MessageKind.AppendEntries, from: 3, to: 1, term: 9) with
+            {
+                Entry = new EntryId(lab[1].Core.Log.TermAt(agreed), agreed),
+                Last = agreed,
+                Commit = lab[1].Last.Index,
+            }
+        );
 
         Assert.Equal(agreed, lab[1].Commit);
     }
@@ -149,11 +160,13 @@ public sealed class D_Commit
     {
         ScriptedCluster lab = StaleTail(out LogIndex agreed);
 
-        lab.Inject(lab.Draft(MessageKind.AppendEntries, from: 3, to: 1, term: 9) with
-        {
-            Entry = new EntryId(lab[1].Core.Log.TermAt(agreed), agreed),
-            Last = agreed,
-        });
+        lab.Inject(
+            lab.Draft(MessageKind.AppendEntries, from: 3, to: 1, term: 9) with
+            {
+                Entry = new EntryId(lab[1].Core.Log.TermAt(agreed), agreed),
+                Last = agreed,
+            }
+        );
 
         Message reply = lab.LastSent(MessageKind.AppendEntriesReply, from: 1);
         Assert.True(reply.IsGranted);
@@ -173,7 +186,9 @@ public sealed class D_Commit
 
         lab.Run(ScriptedCluster.T);
 
-        Assert.All(lab.Log.Where(ScriptedCluster.Of(MessageKind.Heartbeat, from: 1, to: 3)), beat => Assert.True(beat.Commit <= acknowledged));
+        Assert.All(lab.Log.Where(ScriptedCluster.Of(MessageKind.Heartbeat, from: 1, to: 3)), beat =>
+            Assert.True(beat.Commit <= acknowledged)
+        );
     }
 
     [Fact] // D06: a compacted previous index was treated as a conflict, and all later entries were deleted (openraft
@@ -183,7 +198,11 @@ public sealed class D_Commit
         var lab = new ScriptedCluster(1, 2, 3);
         lab.Elect(1);
         lab.Propose(1, payload: 1);
-        Message early = lab.LastSent(MessageKind.AppendEntries, from: 1) with { To = new NodeId(2), ToIncarnation = Incarnation.Unknown };
+        Message early = lab.LastSent(MessageKind.AppendEntries, from: 1) with
+        {
+            To = new NodeId(2),
+            ToIncarnation = Incarnation.Unknown,
+        };
         lab.Deliver();
         for (ulong payload = 2; payload < 10; payload++)
         {
@@ -210,12 +229,14 @@ public sealed class D_Commit
         lab.Elect(1);
         EntryId last = lab[2].Last;
 
-        StepOutcome outcome = lab.Inject(lab.Draft(MessageKind.AppendEntries, from: 3, to: 2, term: 2) with
-        {
-            Entry = EntryId.Of(1, 1),
-            Last = new LogIndex(5),
-            EntriesTerm = new Term(2),
-        });
+        StepOutcome outcome = lab.Inject(
+            lab.Draft(MessageKind.AppendEntries, from: 3, to: 2, term: 2) with
+            {
+                Entry = EntryId.Of(1, 1),
+                Last = new LogIndex(5),
+                EntriesTerm = new Term(2),
+            }
+        );
 
         Assert.Equal(StepOutcome.SecondLeader, outcome);
         Assert.Equal((new NodeId(1), last), (lab[2].Leader, lab[2].Last));

@@ -26,9 +26,9 @@ public sealed class D_Disk
         lab.Run(ScriptedCluster.Ms(20));
 
         Assert.All(lab.Nodes, node => Assert.Equal(lab[1].State, node.State));
-        Assert.All(
-            lab.Log.Where(ScriptedCluster.Of(MessageKind.AppendEntries)),
-            append => Assert.True(append.Bytes <= limit || append.EntryCount == 1));
+        Assert.All(lab.Log.Where(ScriptedCluster.Of(MessageKind.AppendEntries)), append =>
+            Assert.True(append.Bytes <= limit || append.EntryCount == 1)
+        );
     }
 
     [Theory] // D14: an append was written after a queued truncation and left a gap (redpanda#3003).
@@ -313,30 +313,32 @@ public sealed class D_Disk
             lab.Run(ScriptedCluster.Ms(60));
         }
 
-        Assert.All(
-            lab.Log.Where(ScriptedCluster.Of(MessageKind.AppendEntries)),
-            append => Assert.True(append.Previous.Index > LogIndex.Zero || append.EntriesTerm == new Term(1)));
+        Assert.All(lab.Log.Where(ScriptedCluster.Of(MessageKind.AppendEntries)), append =>
+            Assert.True(append.Previous.Index > LogIndex.Zero || append.EntriesTerm == new Term(1))
+        );
         lab.Release();
         lab.Run(ScriptedCluster.T * 2);
         Assert.Equal(lab[2].State, lab[3].State);
     }
 
-    private static RaftOptions Limited(ulong id, Incarnation incarnation, int bytes) => new()
-    {
-        Cluster = ScriptedCluster.Cluster,
-        Node = new NodeId(id),
-        Incarnation = incarnation,
-        Seed = id,
-        MessageBytesMax = bytes,
-    };
+    private static RaftOptions Limited(ulong id, Incarnation incarnation, int bytes) =>
+        new()
+        {
+            Cluster = ScriptedCluster.Cluster,
+            Node = new NodeId(id),
+            Incarnation = incarnation,
+            Seed = id,
+            MessageBytesMax = bytes,
+        };
 
-    private static RaftOptions Small(ulong id, Incarnation incarnation) => new()
-    {
-        Cluster = ScriptedCluster.Cluster,
-        Node = new NodeId(id),
-        Incarnation = incarnation,
-        Seed = id,
-        EntryBytesMax = 1000,
-        UncommittedBytesMax = 3000,
-    };
+    private static RaftOptions Small(ulong id, Incarnation incarnation) =>
+        new()
+        {
+            Cluster = ScriptedCluster.Cluster,
+            Node = new NodeId(id),
+            Incarnation = incarnation,
+            Seed = id,
+            EntryBytesMax = 1000,
+            UncommittedBytesMax = 3000,
+        };
 }

@@ -110,14 +110,16 @@ public sealed class D_Repair
             ulong hint = (ulong)random.Next(0, 14);
             ulong hintTerm = hint == 0 ? 0 : (ulong)random.Next(1, 4);
             bool refused = random.Chance(900);
-            lab.Inject(lab.Draft(MessageKind.AppendEntriesReply, from: 3, to: 1, term: 2) with
-            {
-                Flags = refused ? MessageFlags.None : MessageFlags.Granted,
-                Reason = refused ? MessageReason.LogMismatch : MessageReason.None,
-                Last = new LogIndex(refused ? last : Math.Min(last, match.Value)),
-                Entry = refused ? EntryId.Of(hintTerm, hint) : EntryId.Zero,
-                Sequence = (ulong)random.Next(0, 40),
-            });
+            lab.Inject(
+                lab.Draft(MessageKind.AppendEntriesReply, from: 3, to: 1, term: 2) with
+                {
+                    Flags = refused ? MessageFlags.None : MessageFlags.Granted,
+                    Reason = refused ? MessageReason.LogMismatch : MessageReason.None,
+                    Last = new LogIndex(refused ? last : Math.Min(last, match.Value)),
+                    Entry = refused ? EntryId.Of(hintTerm, hint) : EntryId.Zero,
+                    Sequence = (ulong)random.Next(0, 40),
+                }
+            );
 
             // match < next <= last + 1 is checked after every input. The match index may decrease only if the follower
             // lost data.
@@ -195,7 +197,10 @@ public sealed class D_Repair
 
             lab.Inject(refusal);
 
-            Assert.Equal((before.Match, before.Next, before.State), (Member(lab, 3).Match, Member(lab, 3).Next, Member(lab, 3).State));
+            Assert.Equal(
+                (before.Match, before.Next, before.State),
+                (Member(lab, 3).Match, Member(lab, 3).Next, Member(lab, 3).State)
+            );
         }
     }
 
@@ -228,7 +233,10 @@ public sealed class D_Repair
     {
         int size = voters + learners;
         Membership membership = Membership.Of(
-            Enumerable.Range(1, size).Select(id => new Member(new NodeId((ulong)id), id <= voters ? MemberRole.Voter : MemberRole.Learner)));
+            Enumerable
+                .Range(1, size)
+                .Select(id => new Member(new NodeId((ulong)id), id <= voters ? MemberRole.Voter : MemberRole.Learner))
+        );
         for (uint storing = 0; storing < 1u << size; storing++)
         {
             var lab = new ScriptedCluster(membership);
@@ -252,14 +260,15 @@ public sealed class D_Repair
     private static int Refusals(ScriptedCluster lab) =>
         lab.Log.Count(message => message.Reason == MessageReason.LogMismatch);
 
-    private static RaftOptions OneInFlight(ulong id, Incarnation incarnation) => new()
-    {
-        Cluster = ScriptedCluster.Cluster,
-        Node = new NodeId(id),
-        Incarnation = incarnation,
-        Seed = id,
-        WindowMessagesMax = 1,
-    };
+    private static RaftOptions OneInFlight(ulong id, Incarnation incarnation) =>
+        new()
+        {
+            Cluster = ScriptedCluster.Cluster,
+            Node = new NodeId(id),
+            Incarnation = incarnation,
+            Seed = id,
+            WindowMessagesMax = 1,
+        };
 
     [Fact] // D10, E19: a node that has lost all its state, including its term
     public void A_new_incarnation_replies_with_the_leaders_term()
@@ -271,7 +280,13 @@ public sealed class D_Repair
         lab.Restart(4);
         Assert.Equal(Term.Zero, amnesiac.Term);
 
-        lab.Inject(lab.Draft(MessageKind.Heartbeat, 1, 4, lab[1].Term.Value) with { ToIncarnation = new Incarnation(1), Round = 1 });
+        lab.Inject(
+            lab.Draft(MessageKind.Heartbeat, 1, 4, lab[1].Term.Value) with
+            {
+                ToIncarnation = new Incarnation(1),
+                Round = 1,
+            }
+        );
 
         Message answer = lab.LastSent(MessageKind.HeartbeatReply, 4);
         Assert.Equal(MessageReason.OtherIncarnation, answer.Reason);

@@ -31,11 +31,17 @@ public sealed class E_EveryStep
         {
             for (int next = 1; next < 32; next++)
             {
-                var quorum = new JointQuorum(new MajorityQuorum(int.PopCount(next)), new MajorityQuorum(int.PopCount(old)));
+                var quorum = new JointQuorum(
+                    new MajorityQuorum(int.PopCount(next)),
+                    new MajorityQuorum(int.PopCount(old))
+                );
                 for (int reached = 0; reached < 32; reached++)
                 {
                     bool isBoth = IsMajority(old, reached) && IsMajority(next, reached);
-                    Assert.Equal(isBoth ? 7UL : 3UL, Math.Min(7, quorum.Reached(Values(next, reached), Values(old, reached))));
+                    Assert.Equal(
+                        isBoth ? 7UL : 3UL,
+                        Math.Min(7, quorum.Reached(Values(next, reached), Values(old, reached)))
+                    );
                     Assert.Equal(isBoth, IsWon(quorum, old, next, reached));
                 }
             }
@@ -51,13 +57,18 @@ public sealed class E_EveryStep
             for (int reached = 1; reached < 32 && next != Old; reached += 2)
             {
                 ScriptedCluster lab = Founded();
-                lab.Drop(message => message.Kind == MessageKind.AppendEntries && (reached & (1 << ((int)message.To.Value - 1))) == 0);
+                lab.Drop(message =>
+                    message.Kind == MessageKind.AppendEntries && (reached & (1 << ((int)message.To.Value - 1))) == 0
+                );
                 MembershipProposal joint = lab.Change(1, Towards(Old, next));
                 Assert.True(joint.IsAppended, joint.Refusal.ToString());
                 lab.Deliver();
 
                 bool isBoth = IsMajority(Old, reached) && IsMajority(next, reached);
-                Assert.True(isBoth == lab[1].Commit >= joint.Entry.Index, $"{next:b} reached {reached:b}: commit {lab[1].Commit}");
+                Assert.True(
+                    isBoth == lab[1].Commit >= joint.Entry.Index,
+                    $"{next:b} reached {reached:b}: commit {lab[1].Commit}"
+                );
             }
         }
     }
@@ -78,7 +89,10 @@ public sealed class E_EveryStep
 
     [Theory] // E05, E22, E24, A24: the joint or appended configuration was lost in a restart (etcd e515a67, camunda#57389).
     [MemberData(nameof(ChangesAndVictims))]
-    public void A_node_that_crashes_at_any_step_recovers_its_configuration_and_the_change_completes(string name, int victim)
+    public void A_node_that_crashes_at_any_step_recovers_its_configuration_and_the_change_completes(
+        string name,
+        int victim
+    )
     {
         MembershipChange change = Changes.Single(each => each.Name == name).Change;
         bool isQuiet = false;
@@ -132,9 +146,7 @@ public sealed class E_EveryStep
             done += lab.Change(leader.Id.Value, Draw(random)).IsAppended ? 1 : 0;
             lab.Propose(leader.Id.Value, (ulong)step + 1);
             lab.HoldSnapshots = random.Chance(700);
-            for (int i = random.Next(0, 40); i > 0 && lab.DeliverOne(_ => true) is not null; i--)
-            {
-            }
+            for (int i = random.Next(0, 40); i > 0 && lab.DeliverOne(_ => true) is not null; i--) { }
 
             if (random.Chance(200))
             {
@@ -185,18 +197,31 @@ public sealed class E_EveryStep
         {
             bool isOld = (old & (1 << i)) != 0;
             bool isNext = (next & (1 << i)) != 0;
-            change = isNext && !isOld ? change.Promote(N((ulong)i + 1)) : isOld && !isNext ? change.Remove(N((ulong)i + 1)) : change;
+            change =
+                isNext && !isOld ? change.Promote(N((ulong)i + 1))
+                : isOld && !isNext ? change.Remove(N((ulong)i + 1))
+                : change;
         }
 
         return change;
     }
 
-    private static bool IsMajority(int set, int reached) => set == 0 || int.PopCount(set & reached) > int.PopCount(set) / 2;
+    private static bool IsMajority(int set, int reached) =>
+        set == 0 || int.PopCount(set & reached) > int.PopCount(set) / 2;
 
     private static ulong[] Values(int set, int reached) =>
-        [.. Enumerable.Range(0, 5).Where(i => (set & (1 << i)) != 0).Select(i => (reached & (1 << i)) != 0 ? 7UL : 3UL)];
+        [
+            .. Enumerable
+                .Range(0, 5)
+                .Where(i => (set & (1 << i)) != 0)
+                .Select(i => (reached & (1 << i)) != 0 ? 7UL : 3UL),
+        ];
 
-    private static bool IsWon(JointQuorum quorum, int old, int next, int reached) => JointQuorum.Both(
-        quorum.Incoming.Outcome(int.PopCount(next & reached), int.PopCount(next & ~reached)),
-        quorum.Outgoing.Voters == 0 ? QuorumOutcome.Won : quorum.Outgoing.Outcome(int.PopCount(old & reached), int.PopCount(old & ~reached))) == QuorumOutcome.Won;
+    private static bool IsWon(JointQuorum quorum, int old, int next, int reached) =>
+        JointQuorum.Both(
+            quorum.Incoming.Outcome(int.PopCount(next & reached), int.PopCount(next & ~reached)),
+            quorum.Outgoing.Voters == 0
+                ? QuorumOutcome.Won
+                : quorum.Outgoing.Outcome(int.PopCount(old & reached), int.PopCount(old & ~reached))
+        ) == QuorumOutcome.Won;
 }

@@ -50,8 +50,12 @@ public sealed class E_Membership
             }
 
             lab.Crash(1);
-            Assert.True(lab.RunUntil(
-                () => lab.Leader is { } leader && leader.Commit == leader.Last.Index, ScriptedCluster.T * 20));
+            Assert.True(
+                lab.RunUntil(
+                    () => lab.Leader is { } leader && leader.Commit == leader.Last.Index,
+                    ScriptedCluster.T * 20
+                )
+            );
             lab.HoldApply(3, held: false);
             lab.Restart(1);
             AssertConverges(lab);
@@ -118,7 +122,10 @@ public sealed class E_Membership
         lab.Elect(1);
         lab.Run(ScriptedCluster.Ms(100));
         lab.Hold(ScriptedCluster.Of(MessageKind.AppendEntries));
-        LogIndex joint = lab.Change(1, MembershipChange.None.Promote(N(4)).Promote(N(5)).Remove(N(1)).Remove(N(2))).Entry.Index;
+        LogIndex joint = lab.Change(
+            1,
+            MembershipChange.None.Promote(N(4)).Promote(N(5)).Remove(N(1)).Remove(N(2))
+        ).Entry.Index;
         lab.Release(ScriptedCluster.To(2));
         lab.Deliver();
         lab.Crash(1);
@@ -185,7 +192,9 @@ public sealed class E_Membership
     [Fact] // E09: a learner restarted as a voter, or campaigned on request (etcd db54973, hashicorp#483).
     public void A_learner_or_witness_never_campaigns()
     {
-        var lab = new ScriptedCluster(Membership.Of([Voter(1), Voter(2), new Member(N(3), MemberRole.Voter, IsWitness: true), Learner(4)]));
+        var lab = new ScriptedCluster(
+            Membership.Of([Voter(1), Voter(2), new Member(N(3), MemberRole.Voter, IsWitness: true), Learner(4)])
+        );
         lab.Elect(1);
         lab.Run(ScriptedCluster.Ms(100));
         Assert.Equal(TransferRefusal.NotEligible, lab.Transfer(1, 3));
@@ -203,7 +212,9 @@ public sealed class E_Membership
 
         lab.Run(ScriptedCluster.T * 100);
 
-        Assert.DoesNotContain(lab.Log, message => message.From.Value is 3 or 4 && message.Kind is MessageKind.PreVote or MessageKind.RequestVote);
+        Assert.DoesNotContain(lab.Log, message =>
+            message.From.Value is 3 or 4 && message.Kind is MessageKind.PreVote or MessageKind.RequestVote
+        );
     }
 
     [Fact] // E10: a leader that removed itself stepped down before notifying the others, or never (openraft 0023cff1,
@@ -270,7 +281,9 @@ public sealed class E_Membership
         lab.Deliver();
 
         // n1 was leader just long enough to commit its own removal.
-        Assert.Contains(lab.Log, message => message.From == N(1) && message.Kind == MessageKind.AppendEntries && message.Term == new Term(3));
+        Assert.Contains(lab.Log, message =>
+            message.From == N(1) && message.Kind == MessageKind.AppendEntries && message.Term == new Term(3)
+        );
         Assert.Equal(Membership.Of(2, 3), lab.Leader!.Membership);
         Assert.NotEqual(N(1), lab.Leader.Id);
     }

@@ -69,7 +69,9 @@ public sealed class E_MembershipMore
         lab.TimeOut(2);
         lab.Deliver();
         Assert.NotEqual(Role.Leader, lab[2].Role);
-        Assert.Contains(lab.Log, message => message.Kind == MessageKind.PreVote && message.From == N(2) && message.To == N(5));
+        Assert.Contains(lab.Log, message =>
+            message.Kind == MessageKind.PreVote && message.From == N(2) && message.To == N(5)
+        );
 
         lab.Restart(3);
         lab.Restart(1);
@@ -112,7 +114,8 @@ public sealed class E_MembershipMore
 
         lab.Release();
         lab.Deliver();
-        MembershipProposal late = lab[1].Core.ProposeMembership(MembershipChange.None.Remove(N(4)), expected, lab[1].Clock.Read(lab.Now));
+        MembershipProposal late = lab[1]
+            .Core.ProposeMembership(MembershipChange.None.Remove(N(4)), expected, lab[1].Clock.Read(lab.Now));
         Assert.Equal(MembershipRefusal.IndexMismatch, late.Refusal);
         Assert.True(lab.Change(1, MembershipChange.None.Remove(N(4))).IsAppended);
         AssertConverges(lab);

@@ -33,7 +33,10 @@ public sealed class F_Transfer
         }
 
         lab.Run(ScriptedCluster.T);
-        Assert.True(lab.Transfers.Count(end => end.Outcome == TransferOutcome.Succeeded) >= 990, $"{lab.Transfers.Count} ended");
+        Assert.True(
+            lab.Transfers.Count(end => end.Outcome == TransferOutcome.Succeeded) >= 990,
+            $"{lab.Transfers.Count} ended"
+        );
         Assert.True(lab.Leader!.Term.Value <= 1003, $"{lab.Leader.Term}");
         Assert.All(written, entry => Assert.Equal(entry.Payload, lab.Leader!.Payload(entry.Id.Index.Value)));
 
@@ -101,7 +104,9 @@ public sealed class F_Transfer
     [Fact] // F02: ineligible targets are rejected immediately.
     public void A_target_that_may_not_lead_is_refused()
     {
-        var lab = new ScriptedCluster(Membership.Of([Voter(1), Voter(2), new Member(N(3), MemberRole.Voter, IsWitness: true), Learner(4)]));
+        var lab = new ScriptedCluster(
+            Membership.Of([Voter(1), Voter(2), new Member(N(3), MemberRole.Voter, IsWitness: true), Learner(4)])
+        );
         lab.Elect(1);
         lab.Run(ScriptedCluster.Ms(20));
 

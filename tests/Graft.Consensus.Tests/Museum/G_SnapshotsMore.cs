@@ -45,7 +45,9 @@ public sealed class G_SnapshotsMore
         Snapshot newest = image.Snapshot;
         Instant now = lab[1].Clock.Read(lab.Now);
         lab[1].Core.SnapshotTaken(new Snapshot(EntryId.Of(2, 2), newest.Membership, newest.MembershipIndex), now);
-        Assert.Throws<ArgumentException>(() => lab[1].Core.SnapshotTaken(newest with { Last = new EntryId(newest.Last.Term, newest.Last.Index + 1) }, now));
+        Assert.Throws<ArgumentException>(() =>
+            lab[1].Core.SnapshotTaken(newest with { Last = new EntryId(newest.Last.Term, newest.Last.Index + 1) }, now)
+        );
 
         lab.Run(ScriptedCluster.T * 2);
         Assert.Equal(newest.Last, lab.LastSent(MessageKind.InstallSnapshot, from: 1).Snapshot!.Last);
@@ -168,7 +170,10 @@ public sealed class G_SnapshotsMore
         lab.Drop(message => message.Kind == lost && (message.From == N(3) || message.To == N(3)), times: 2);
         lab.HoldSnapshots = false;
 
-        Assert.True(lab.RunUntil(() => lab[3].Commit == lab[1].Commit, ScriptedCluster.T * 12), lab[1].Core.Status(lab[1].Clock.Read(lab.Now)).Explain());
+        Assert.True(
+            lab.RunUntil(() => lab[3].Commit == lab[1].Commit, ScriptedCluster.T * 12),
+            lab[1].Core.Status(lab[1].Clock.Read(lab.Now)).Explain()
+        );
         AssertConverges(lab);
     }
 
@@ -180,9 +185,15 @@ public sealed class G_SnapshotsMore
         int sent = lab.Log.Count;
         lab.Run(ScriptedCluster.T * 8);
 
-        Assert.Contains(lab.Log.Skip(sent), message => message.Kind == MessageKind.InstallSnapshotReply && message.Reason == MessageReason.Receiving);
-        Assert.DoesNotContain(lab.Log.Skip(sent), message => message.Kind == MessageKind.AppendEntries && message.To == N(3));
-        MemberStatus status = lab[1].Core.Status(lab[1].Clock.Read(lab.Now)).Members.Single(member => member.Member.Id == N(3));
+        Assert.Contains(lab.Log.Skip(sent), message =>
+            message.Kind == MessageKind.InstallSnapshotReply && message.Reason == MessageReason.Receiving
+        );
+        Assert.DoesNotContain(lab.Log.Skip(sent), message =>
+            message.Kind == MessageKind.AppendEntries && message.To == N(3)
+        );
+        MemberStatus status = lab[1]
+            .Core.Status(lab[1].Clock.Read(lab.Now))
+            .Members.Single(member => member.Member.Id == N(3));
         Assert.Equal(ProgressState.Snapshot, status.State);
 
         lab.HoldSnapshots = false;
@@ -221,7 +232,11 @@ public sealed class G_SnapshotsMore
         lab.Crash(2);
         lab.DropInFlight(_ => true);
         lab.Restart(2);
-        lab.Hold(message => message.Kind == MessageKind.AppendEntriesReply && message.IsGranted && message.Last >= image.Snapshot.Last.Index);
+        lab.Hold(message =>
+            message.Kind == MessageKind.AppendEntriesReply
+            && message.IsGranted
+            && message.Last >= image.Snapshot.Last.Index
+        );
         lab.Elect(2);
         lab.Run(ScriptedCluster.Ms(60));
         EntryId last = lab[3].Last;

@@ -20,7 +20,11 @@ public sealed class K_Flow
 
         // After the watchdog restarts replication, at most one probe is in flight, plus the messages queued by the
         // pause.
-        Assert.InRange(lab.InFlight.Count(message => message.Kind == MessageKind.AppendEntries && message.To.Value == 3), 1, 20);
+        Assert.InRange(
+            lab.InFlight.Count(message => message.Kind == MessageKind.AppendEntries && message.To.Value == 3),
+            1,
+            20
+        );
         lab.Resume(3);
         lab.Run(ScriptedCluster.T * 4);
         Assert.Equal(lab[1].State, lab[3].State);
@@ -64,9 +68,9 @@ public sealed class K_Flow
         lab.Run(ScriptedCluster.T * 2);
 
         Assert.Equal(lab[1].Last, lab[3].Last);
-        Assert.All(
-            lab.Log.Where(ScriptedCluster.Of(MessageKind.AppendEntries)),
-            append => Assert.True(append.EntryCount <= 4096 && append.Bytes <= 1 << 20));
+        Assert.All(lab.Log.Where(ScriptedCluster.Of(MessageKind.AppendEntries)), append =>
+            Assert.True(append.EntryCount <= 4096 && append.Bytes <= 1 << 20)
+        );
     }
 
     [Theory] // K05: an entry above the transport's limit was accepted, and no leader could ever send it (ArcadeDB#4743).
@@ -143,16 +147,17 @@ public sealed class K_Flow
         Assert.Equal(lab[1].State, lab[3].State);
     }
 
-    private static RaftOptions Windowed(ulong id, Incarnation incarnation) => new()
-    {
-        Cluster = ScriptedCluster.Cluster,
-        Node = new NodeId(id),
-        Incarnation = incarnation,
-        Seed = id,
-        WindowMessagesMax = 4,
-        WindowBytesMax = 1000,
-        EntryBytesMax = 1000,
-        UncommittedBytesMax = 100_000,
-        UncommittedEntriesMax = 20,
-    };
+    private static RaftOptions Windowed(ulong id, Incarnation incarnation) =>
+        new()
+        {
+            Cluster = ScriptedCluster.Cluster,
+            Node = new NodeId(id),
+            Incarnation = incarnation,
+            Seed = id,
+            WindowMessagesMax = 4,
+            WindowBytesMax = 1000,
+            EntryBytesMax = 1000,
+            UncommittedBytesMax = 100_000,
+            UncommittedEntriesMax = 20,
+        };
 }

@@ -83,12 +83,14 @@ public sealed class M_Identity
         lab.Inject(lab.Draft(MessageKind.HeartbeatReply, from: 2, to: 1, term: 2) with { Round = 2 });
         Message probe = lab.Log.Last(ScriptedCluster.Of(MessageKind.AppendEntries, from: 1, to: 2));
 
-        StepOutcome outcome = lab.Inject(lab.Draft(MessageKind.AppendEntriesReply, from: 2, to: 1, term: 2) with
-        {
-            Reason = MessageReason.LogMismatch,
-            Last = probe.Previous.Index,
-            Sequence = probe.Sequence,
-        });
+        StepOutcome outcome = lab.Inject(
+            lab.Draft(MessageKind.AppendEntriesReply, from: 2, to: 1, term: 2) with
+            {
+                Reason = MessageReason.LogMismatch,
+                Last = probe.Previous.Index,
+                Sequence = probe.Sequence,
+            }
+        );
 
         Assert.Equal(StepOutcome.LostAcknowledged, outcome);
         Assert.Equal(ProgressState.Suspect, D_Repair.Member(lab, 2).State);
@@ -110,7 +112,9 @@ public sealed class M_Identity
         }
 
         Assert.Equal(before, (lab[2].Term, lab[2].Last, lab[2].Leader));
-        RefusalCount count = Assert.Single(lab[2].Core.Status(lab.Now).Refusals, refusal => refusal.Reason == StepOutcome.ForeignCluster);
+        RefusalCount count = Assert.Single(lab[2].Core.Status(lab.Now).Refusals, refusal =>
+            refusal.Reason == StepOutcome.ForeignCluster
+        );
         Assert.Equal((ulong)kinds.Length, count.Count);
     }
 
@@ -149,13 +153,22 @@ public sealed class M_Identity
     [InlineData(true, true)]
     [InlineData(false, false)]
     [InlineData(false, true)]
-    public void A_member_that_rejoins_with_the_other_log_kind_is_unfit_and_never_promoted(bool wasWitness, bool restarts)
+    public void A_member_that_rejoins_with_the_other_log_kind_is_unfit_and_never_promoted(
+        bool wasWitness,
+        bool restarts
+    )
     {
-        var lab = new ScriptedCluster(Membership.Of((Member[])
-        [
-            new(new NodeId(1), MemberRole.Voter), new(new NodeId(2), MemberRole.Voter),
-            new(new NodeId(3), MemberRole.Voter, IsWitness: wasWitness), new(new NodeId(4), MemberRole.Voter),
-        ]));
+        var lab = new ScriptedCluster(
+            Membership.Of(
+                (Member[])
+                    [
+                        new(new NodeId(1), MemberRole.Voter),
+                        new(new NodeId(2), MemberRole.Voter),
+                        new(new NodeId(3), MemberRole.Voter, IsWitness: wasWitness),
+                        new(new NodeId(4), MemberRole.Voter),
+                    ]
+            )
+        );
         lab.Elect(1);
         lab.Propose(1, payload: 1);
         lab.Run(ScriptedCluster.T);
@@ -167,18 +180,32 @@ public sealed class M_Identity
             lab.Restart(3);
         }
 
-        MembershipChange back = wasWitness ? MembershipChange.None.Add(new NodeId(3)) : MembershipChange.None.AddWitness(new NodeId(3));
+        MembershipChange back = wasWitness
+            ? MembershipChange.None.Add(new NodeId(3))
+            : MembershipChange.None.AddWitness(new NodeId(3));
         Assert.Equal(MembershipRefusal.None, lab.Change(1, back).Refusal);
         lab.Run(ScriptedCluster.T * 10);
 
-        Assert.Equal((ProgressState.Unfit, MemberRole.Joining), (D_Repair.Member(lab, 3).State, D_Repair.Member(lab, 3).Member.Role));
+        Assert.Equal(
+            (ProgressState.Unfit, MemberRole.Joining),
+            (D_Repair.Member(lab, 3).State, D_Repair.Member(lab, 3).Member.Role)
+        );
         Assert.Contains("a new id and an empty disk", lab[1].Core.Status(lab.Now).Explain(), StringComparison.Ordinal);
         Assert.Equal(TransferRefusal.NotEligible, lab.Transfer(1, 3));
-        Assert.Equal(MembershipRefusal.NotCaughtUp, lab.Change(1, MembershipChange.None.Promote(new NodeId(3))).Refusal);
+        Assert.Equal(
+            MembershipRefusal.NotCaughtUp,
+            lab.Change(1, MembershipChange.None.Promote(new NodeId(3))).Refusal
+        );
 
         lab.Wipe(3, newId: 5);
-        lab.Change(1, wasWitness ? MembershipChange.None.Add(new NodeId(5)) : MembershipChange.None.AddWitness(new NodeId(5)));
+        lab.Change(
+            1,
+            wasWitness ? MembershipChange.None.Add(new NodeId(5)) : MembershipChange.None.AddWitness(new NodeId(5))
+        );
         lab.Run(ScriptedCluster.T * 2);
-        Assert.Equal((ProgressState.Replicate, MemberRole.Voter), (D_Repair.Member(lab, 5).State, D_Repair.Member(lab, 5).Member.Role));
+        Assert.Equal(
+            (ProgressState.Replicate, MemberRole.Voter),
+            (D_Repair.Member(lab, 5).State, D_Repair.Member(lab, 5).Member.Role)
+        );
     }
 }

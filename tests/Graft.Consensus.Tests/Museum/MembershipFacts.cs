@@ -26,7 +26,10 @@ internal static class MembershipFacts
             }
         }
 
-        Assert.True(core.MembershipIndex <= core.Log.Base.Index, $"{node.Id} counts a configuration of {core.MembershipIndex}, which its log doesn't hold.");
+        Assert.True(
+            core.MembershipIndex <= core.Log.Base.Index,
+            $"{node.Id} counts a configuration of {core.MembershipIndex}, which its log doesn't hold."
+        );
         if (node.Disk.Snapshot is { } image && image.Snapshot.Last == core.Log.Base)
         {
             Assert.Equal(image.Snapshot.Membership, core.Membership);
@@ -37,13 +40,23 @@ internal static class MembershipFacts
     internal static void AssertConverges(ScriptedCluster lab, int timeouts = 20)
     {
         bool isSettled = lab.RunUntil(() => IsSettled(lab), ScriptedCluster.T * timeouts);
-        Assert.True(isSettled, string.Join('\n', lab.Up.Select(node => $"{node.Core.Status(node.Clock.Read(lab.Now)).Explain()} log {node.Last} {node.Membership}")));
+        Assert.True(
+            isSettled,
+            string.Join(
+                '\n',
+                lab.Up.Select(node =>
+                    $"{node.Core.Status(node.Clock.Read(lab.Now)).Explain()} log {node.Last} {node.Membership}"
+                )
+            )
+        );
         LabNode leader = lab.Leader!;
         Proposal proposal = lab.Propose(leader.Id.Value, payload: 999);
         Assert.True(proposal.IsAppended, proposal.Refusal.ToString());
         LabNode[] members = [.. lab.Up.Where(node => leader.Membership.Find(node.Id) is { IsWitness: false })];
-        bool isApplied =
-            lab.RunUntil(() => members.All(node => node.State.Applied >= proposal.Last.Index), ScriptedCluster.T * 4);
+        bool isApplied = lab.RunUntil(
+            () => members.All(node => node.State.Applied >= proposal.Last.Index),
+            ScriptedCluster.T * 4
+        );
         Assert.True(isApplied, "The write isn't applied everywhere.");
         Assert.All(members, node => Assert.Equal(leader.State, node.State));
         Assert.All(lab.Up, AssertFolded);
@@ -55,5 +68,6 @@ internal static class MembershipFacts
         && !leader.Membership.IsJoint
         && leader.Commit == leader.Last.Index
         && leader.Last.Term == leader.Term
-        && lab.Up.Where(node => leader.Membership.Contains(node.Id)).All(node => node.Last == leader.Last && node.Commit == leader.Commit);
+        && lab.Up.Where(node => leader.Membership.Contains(node.Id))
+            .All(node => node.Last == leader.Last && node.Commit == leader.Commit);
 }

@@ -65,7 +65,11 @@ public sealed class O_Time
         }
 
         double expected = (lab.Now - start) / (ScriptedCluster.T / 10);
-        Assert.InRange(lab.Log.Count(m => m.Kind == MessageKind.Heartbeat && m.Round > 0) - before, expected * 0.999, (expected * 1.001) + 2);
+        Assert.InRange(
+            lab.Log.Count(m => m.Kind == MessageKind.Heartbeat && m.Round > 0) - before,
+            expected * 0.999,
+            (expected * 1.001) + 2
+        );
     }
 
     [Theory] // O03: a pause between the lease check and the response (etcd#20418).
@@ -93,7 +97,9 @@ public sealed class O_Time
         ReadId read = lab.Read(1, ReadLevel.Lease);
         lab.Run(ScriptedCluster.T);
 
-        Assert.True(lab.ResultOf(read) is not { Outcome: ReadOutcome.Confirmed } result || result.Index >= write.Last.Index);
+        Assert.True(
+            lab.ResultOf(read) is not { Outcome: ReadOutcome.Confirmed } result || result.Index >= write.Last.Index
+        );
     }
 
     [Fact] // O05: a clock that stops during suspend would extend a lease too far. The host detects and reports the

@@ -70,7 +70,10 @@ public sealed class Chapter10_Performance
 
         leader.Take();
 
-        Assert.Equal((20UL, 100L), (leader.The(MessageKind.AppendEntries, Two).EntryCount, leader.The(MessageKind.AppendEntries, Two).Bytes));
+        Assert.Equal(
+            (20UL, 100L),
+            (leader.The(MessageKind.AppendEntries, Two).EntryCount, leader.The(MessageKind.AppendEntries, Two).Bytes)
+        );
         Assert.Single(leader.Orders);
     }
 
@@ -157,7 +160,11 @@ public sealed class Chapter10_Performance
         CommitAll(leader);
         leader.Forget();
         leader.Core.Propose([1], leader.Now);
-        MembershipProposal change = leader.Core.ProposeMembership(MembershipChange.None.AddLearner(Four), leader.Core.MembershipIndex, leader.Now);
+        MembershipProposal change = leader.Core.ProposeMembership(
+            MembershipChange.None.AddLearner(Four),
+            leader.Core.MembershipIndex,
+            leader.Now
+        );
         leader.Core.Propose([1], leader.Now);
         leader.Take();
         Message[] appends = leader.All(MessageKind.AppendEntries, Three);
@@ -176,7 +183,10 @@ public sealed class Chapter10_Performance
 
         leader.Pass(leader.Core.NextDeadline - leader.Now);
 
-        Assert.Equal((proposed, 0UL), (leader.The(MessageKind.Heartbeat, Two).Commit, leader.The(MessageKind.Heartbeat, Two).Round));
+        Assert.Equal(
+            (proposed, 0UL),
+            (leader.The(MessageKind.Heartbeat, Two).Commit, leader.The(MessageKind.Heartbeat, Two).Round)
+        );
     }
 
     [Fact] // the next append carries the commit index, which saves a message per follower
@@ -202,7 +212,8 @@ public sealed class Chapter10_Performance
 
         Assert.Equal(
             [(Two, last), (Three, last)],
-            leader.All(MessageKind.Heartbeat).Select(notice => (notice.To, notice.Commit)));
+            leader.All(MessageKind.Heartbeat).Select(notice => (notice.To, notice.Commit))
+        );
     }
 
     [Fact] // an isolated leader's backlog is bounded

@@ -8,17 +8,27 @@ namespace Graft.Consensus.Tests.Paper;
 public sealed class Chapter3_Elections
 {
     public static TheoryData<MessageKind> AnswersOfPeers =>
-        [MessageKind.RequestVoteReply, MessageKind.AppendEntriesReply, MessageKind.HeartbeatReply, MessageKind.InstallSnapshotReply];
+        [
+            MessageKind.RequestVoteReply,
+            MessageKind.AppendEntriesReply,
+            MessageKind.HeartbeatReply,
+            MessageKind.InstallSnapshotReply,
+        ];
 
     [Theory] // §3.3: a leader or candidate that finds its term out of date becomes a follower at once
     [MemberData(nameof(AnswersOfPeers))]
     public void A_higher_term_ends_any_role(MessageKind kind)
     {
-        foreach (SingleCore node in new[] { Leader(term: 3), Candidate(term: 3), PreCandidate(term: 4), Following(term: 4) })
+        foreach (
+            SingleCore node in new[] { Leader(term: 3), Candidate(term: 3), PreCandidate(term: 4), Following(term: 4) }
+        )
         {
             node.Receive(Heartbeat(Two, 9) with { Kind = kind });
 
-            Assert.Equal((Role.Follower, new Term(9), null, null), (node.Core.Role, node.Core.Term, node.Core.VotedFor, node.Core.Leader));
+            Assert.Equal(
+                (Role.Follower, new Term(9), null, null),
+                (node.Core.Role, node.Core.Term, node.Core.VotedFor, node.Core.Leader)
+            );
         }
     }
 
@@ -32,8 +42,13 @@ public sealed class Chapter3_Elections
         node.Receive(RequestVote(Three, 4, 3, 9));
 
         Assert.Equal((new Term(5), Two, 1UL), (node.Core.Term, node.Core.Leader, node.Core.Log.Last.Index.Value));
-        Assert.Equal([MessageKind.AppendEntriesReply, MessageKind.HeartbeatReply, MessageKind.RequestVoteReply], node.Sent.Select(m => m.Kind));
-        Assert.All(node.Sent, reply => Assert.Equal((new Term(5), MessageReason.TermBehind, false), (reply.Term, reply.Reason, reply.IsGranted)));
+        Assert.Equal(
+            [MessageKind.AppendEntriesReply, MessageKind.HeartbeatReply, MessageKind.RequestVoteReply],
+            node.Sent.Select(m => m.Kind)
+        );
+        Assert.All(node.Sent, reply =>
+            Assert.Equal((new Term(5), MessageReason.TermBehind, false), (reply.Term, reply.Reason, reply.IsGranted))
+        );
     }
 
     [Fact] // §3.3
@@ -108,7 +123,10 @@ public sealed class Chapter3_Elections
 
         node.Receive(RequestVote(Three, 3, 2, 9));
 
-        Assert.Equal((MessageReason.VoteGiven, null), (node.The(MessageKind.RequestVoteReply).Reason, node.Core.VotedFor));
+        Assert.Equal(
+            (MessageReason.VoteGiven, null),
+            (node.The(MessageKind.RequestVoteReply).Reason, node.Core.VotedFor)
+        );
     }
 
     [Fact] // §3.4: each term has its own vote
@@ -130,7 +148,10 @@ public sealed class Chapter3_Elections
         node.Receive(RequestVote(Two, 4, 3, 9));
 
         Assert.Empty(node.Sent);
-        Assert.Equal((new Term(4), Two), (node.Orders[0].HardState!.Value.Term, node.Orders[0].HardState!.Value.VotedFor));
+        Assert.Equal(
+            (new Term(4), Two),
+            (node.Orders[0].HardState!.Value.Term, node.Orders[0].HardState!.Value.VotedFor)
+        );
         node.Persist();
         Assert.True(node.The(MessageKind.RequestVoteReply).IsGranted);
     }
@@ -158,7 +179,10 @@ public sealed class Chapter3_Elections
 
         Assert.Empty(node.Sent);
         node.Persist();
-        Assert.Equal([MessageKind.HeartbeatReply, MessageKind.AppendEntriesReply], node.Sent.Select(message => message.Kind));
+        Assert.Equal(
+            [MessageKind.HeartbeatReply, MessageKind.AppendEntriesReply],
+            node.Sent.Select(message => message.Kind)
+        );
     }
 
     [Fact] // §3.8: the candidate's own term and vote must be durable too
@@ -167,7 +191,10 @@ public sealed class Chapter3_Elections
         SingleCore node = Candidate(term: 3);
 
         Assert.Empty(node.Sent);
-        Assert.Equal((new Term(4), Self), (node.Orders[0].HardState!.Value.Term, node.Orders[0].HardState!.Value.VotedFor));
+        Assert.Equal(
+            (new Term(4), Self),
+            (node.Orders[0].HardState!.Value.Term, node.Orders[0].HardState!.Value.VotedFor)
+        );
         node.Persist();
         Assert.Equal([Two, Three], node.All(MessageKind.RequestVote).Select(request => request.To));
     }
@@ -178,7 +205,14 @@ public sealed class Chapter3_Elections
         SingleCore node = Candidate(term: 3);
         ulong campaign = 2;
 
-        node.Receive(RequestVote(Two, 4, 0, 0) with { Kind = MessageKind.RequestVoteReply, Flags = MessageFlags.Granted, Sequence = campaign });
+        node.Receive(
+            RequestVote(Two, 4, 0, 0) with
+            {
+                Kind = MessageKind.RequestVoteReply,
+                Flags = MessageFlags.Granted,
+                Sequence = campaign,
+            }
+        );
 
         Assert.Equal(Role.Candidate, node.Core.Role);
         node.Persist();
@@ -377,7 +411,9 @@ public sealed class Chapter3_Elections
         Assert.Equal(EntryId.Of(4, 3), node.Core.Log.Last);
         Assert.Equal([Two, Three], node.All(MessageKind.Heartbeat).Select(message => message.To));
         Assert.Equal([Two, Three], node.All(MessageKind.AppendEntries).Select(message => message.To));
-        Assert.All(node.All(MessageKind.AppendEntries), append => Assert.Equal((EntryId.Of(1, 2), 1UL), (append.Previous, append.EntryCount)));
+        Assert.All(node.All(MessageKind.AppendEntries), append =>
+            Assert.Equal((EntryId.Of(1, 2), 1UL), (append.Previous, append.EntryCount))
+        );
     }
 
     [Fact] // §3.4: heartbeats prevent elections

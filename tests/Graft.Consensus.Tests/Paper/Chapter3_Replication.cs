@@ -9,7 +9,11 @@ public sealed class Chapter3_Replication
     [InlineData(1, 4, false)] // beyond our log
     [InlineData(3, 3, false)] // term mismatch
     [InlineData(2, 3, true)]
-    public void Entries_are_accepted_only_if_the_previous_entry_matches(ulong previousTerm, ulong previous, bool accepted)
+    public void Entries_are_accepted_only_if_the_previous_entry_matches(
+        ulong previousTerm,
+        ulong previous,
+        bool accepted
+    )
     {
         SingleCore node = Following(log: [1, 2, 2], term: 3);
 
@@ -17,7 +21,10 @@ public sealed class Chapter3_Replication
         node.Persist();
 
         Message reply = node.All(MessageKind.AppendEntriesReply)[^1];
-        Assert.Equal((accepted, accepted ? MessageReason.None : MessageReason.LogMismatch), (reply.IsGranted, reply.Reason));
+        Assert.Equal(
+            (accepted, accepted ? MessageReason.None : MessageReason.LogMismatch),
+            (reply.IsGranted, reply.Reason)
+        );
         Assert.Equal(accepted ? [1, 2, 2, 3] : [1UL, 2, 2], node.Terms());
     }
 
@@ -69,7 +76,10 @@ public sealed class Chapter3_Replication
 
         node.Receive(first);
 
-        Assert.Equal((7UL, 5UL, 7UL), (node.Core.Log.Last.Index.Value, node.Core.CommitIndex.Value, node.Core.DurableIndex.Value));
+        Assert.Equal(
+            (7UL, 5UL, 7UL),
+            (node.Core.Log.Last.Index.Value, node.Core.CommitIndex.Value, node.Core.DurableIndex.Value)
+        );
         Assert.Empty(node.Orders);
     }
 
@@ -348,7 +358,8 @@ public sealed class Chapter3_Replication
 
         Assert.Equal(
             StepOutcome.OtherIncarnation,
-            node.Receive(Append(Two, 3, 1, 1, count: 2) with { ToIncarnation = new Incarnation(6) }));
+            node.Receive(Append(Two, 3, 1, 1, count: 2) with { ToIncarnation = new Incarnation(6) })
+        );
 
         Assert.Equal([1], node.Terms());
         Assert.Equal(MessageReason.OtherIncarnation, node.The(MessageKind.AppendEntriesReply).Reason);

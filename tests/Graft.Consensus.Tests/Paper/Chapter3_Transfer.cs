@@ -127,7 +127,9 @@ public sealed class Chapter3_Transfer
         leader.Receive(Heartbeat(Three, 5));
 
         Assert.Equal(
-            [new TransferResult(Two, TransferOutcome.TimedOut), new TransferResult(Three, TransferOutcome.Succeeded)], leader.Transfers);
+            [new TransferResult(Two, TransferOutcome.TimedOut), new TransferResult(Three, TransferOutcome.Succeeded)],
+            leader.Transfers
+        );
     }
 
     [Theory] // §3.10: every transfer reports a result
@@ -244,8 +246,17 @@ public sealed class Chapter3_Transfer
     [Fact] // §3.10: the target must be eligible to be leader
     public void Only_another_voter_that_stores_payloads_can_be_handed_the_lead()
     {
-        SingleCore leader = Leader(members: Membership.Of((Member[])
-            [new(Self, MemberRole.Voter), new(Two, MemberRole.Voter), new(Three, MemberRole.Voter, IsWitness: true), new(Four, MemberRole.Learner)]));
+        SingleCore leader = Leader(
+            members: Membership.Of(
+                (Member[])
+                    [
+                        new(Self, MemberRole.Voter),
+                        new(Two, MemberRole.Voter),
+                        new(Three, MemberRole.Voter, IsWitness: true),
+                        new(Four, MemberRole.Learner),
+                    ]
+            )
+        );
 
         Assert.Equal(TransferRefusal.AlreadyLeader, leader.Transfer(Self));
         Assert.Equal(TransferRefusal.NotEligible, leader.Transfer(Three));

@@ -59,7 +59,8 @@ public sealed class Chapter4_Membership
 
         Assert.Equal(
             MembershipRefusal.IndexMismatch,
-            leader.Change(MembershipChange.None.AddLearner(Four), expected: leader.Core.MembershipIndex.Next).Refusal);
+            leader.Change(MembershipChange.None.AddLearner(Four), expected: leader.Core.MembershipIndex.Next).Refusal
+        );
 
         Assert.Equal(ThreeVoters, leader.Core.Membership);
     }
@@ -71,8 +72,9 @@ public sealed class Chapter4_Membership
     [Fact] // §4.2.1: learners receive the log but count toward no quorum
     public void A_learner_completes_no_commit_and_no_election()
     {
-        Membership members = Membership.Of((Member[])
-            [.. ThreeVoters.Members, new(Four, MemberRole.Learner), new(Five, MemberRole.Learner)]);
+        Membership members = Membership.Of(
+            (Member[])[.. ThreeVoters.Members, new(Four, MemberRole.Learner), new(Five, MemberRole.Learner)]
+        );
         SingleCore leader = Leader(members: members);
         LogIndex proposed = leader.Propose().Last.Index;
         leader.Persist();
@@ -92,8 +94,10 @@ public sealed class Chapter4_Membership
     [Fact] // §4.2.1: otherwise commits could stall until it catches up
     public void A_learner_is_promoted_only_once_it_has_caught_up()
     {
-        SingleCore leader =
-            Leader(members: Membership.Of((Member[])[.. ThreeVoters.Members, new(Four, MemberRole.Learner)]), term: 3);
+        SingleCore leader = Leader(
+            members: Membership.Of((Member[])[.. ThreeVoters.Members, new(Four, MemberRole.Learner)]),
+            term: 3
+        );
         SingleCore fresh = Elected(members: leader.Core.Membership, term: 3);
         fresh.Persist();
         fresh.Receive(Ack(Two, fresh.Core));
@@ -121,7 +125,9 @@ public sealed class Chapter4_Membership
     [Fact] // §4.2.1: the progress of an earlier incarnation doesn't count
     public void A_learner_that_restarts_has_to_catch_up_again()
     {
-        SingleCore leader = Leader(members: Membership.Of((Member[])[.. ThreeVoters.Members, new(Four, MemberRole.Learner)]));
+        SingleCore leader = Leader(
+            members: Membership.Of((Member[])[.. ThreeVoters.Members, new(Four, MemberRole.Learner)])
+        );
 
         leader.Receive(Ack(Four, leader.Core, last: 1) with { FromIncarnation = new Incarnation(2) });
 
@@ -210,7 +216,10 @@ public sealed class Chapter4_Membership
     {
         SingleCore leader = Replacing(out _);
 
-        Assert.Equal(MembershipRefusal.ChangeInProgress, leader.Change(MembershipChange.None.AddLearner(new NodeId(9))).Refusal);
+        Assert.Equal(
+            MembershipRefusal.ChangeInProgress,
+            leader.Change(MembershipChange.None.AddLearner(new NodeId(9))).Refusal
+        );
     }
 
     [Fact] // §4.2.2: it manages a cluster that it isn't part of until the new configuration is committed
@@ -257,8 +266,16 @@ public sealed class Chapter4_Membership
             [
                 (new LogIndex(1), Membership.Of(2)),
                 (new LogIndex(2), Membership.Of(1, 2)),
-                (new LogIndex(3), Membership.Of((Member[])
-                    [new(Self, MemberRole.Leaving, VotesInOutgoing: true), new(Two, MemberRole.Voter, VotesInOutgoing: true)])),
+                (
+                    new LogIndex(3),
+                    Membership.Of(
+                        (Member[])
+                            [
+                                new(Self, MemberRole.Leaving, VotesInOutgoing: true),
+                                new(Two, MemberRole.Voter, VotesInOutgoing: true),
+                            ]
+                    )
+                ),
                 (new LogIndex(4), Membership.Of(2)),
             ],
         };
@@ -318,7 +335,9 @@ public sealed class Chapter4_Membership
     [Fact] // §4.1: it may be a voter by now and not know it
     public void A_vote_is_granted_regardless_of_the_voters_view_of_the_membership()
     {
-        SingleCore learner = Follower(members: Membership.Of((Member[])[new(Two, MemberRole.Voter), new(Self, MemberRole.Learner)]));
+        SingleCore learner = Follower(
+            members: Membership.Of((Member[])[new(Two, MemberRole.Voter), new(Self, MemberRole.Learner)])
+        );
         SingleCore stranger = Follower(members: Membership.Of(2, 3));
 
         foreach (SingleCore node in new[] { learner, stranger })
@@ -336,8 +355,12 @@ public sealed class Chapter4_Membership
     [InlineData(MemberRole.Voter, true)]
     public void Learners_and_witnesses_never_campaign(MemberRole role, bool isWitness)
     {
-        SingleCore node = Follower(members: Membership.Of((Member[])
-            [new(Self, role, IsWitness: isWitness), new(Two, MemberRole.Voter), new(Three, MemberRole.Voter)]));
+        SingleCore node = Follower(
+            members: Membership.Of(
+                (Member[])
+                    [new(Self, role, IsWitness: isWitness), new(Two, MemberRole.Voter), new(Three, MemberRole.Voter)]
+            )
+        );
 
         Assert.False(node.Core.Campaign(node.Now));
         node.Pass(T * 1.5);
@@ -349,8 +372,10 @@ public sealed class Chapter4_Membership
     [Fact]
     public void A_witness_votes_and_completes_a_commit_and_gets_no_payload()
     {
-        Membership members = Membership.Of((Member[])
-            [new(Self, MemberRole.Voter), new(Two, MemberRole.Voter), new(Three, MemberRole.Voter, IsWitness: true)]);
+        Membership members = Membership.Of(
+            (Member[])
+                [new(Self, MemberRole.Voter), new(Two, MemberRole.Voter), new(Three, MemberRole.Voter, IsWitness: true)]
+        );
         SingleCore leader = Leader(members: members);
         LogIndex proposed = leader.Propose().Last.Index;
         leader.Persist();
@@ -364,7 +389,9 @@ public sealed class Chapter4_Membership
         leader.Receive(Ack(Three, leader.Core, leader.The(MessageKind.AppendEntries, Three).Last.Value));
 
         Assert.Equal(proposed, leader.Core.CommitIndex);
-        Assert.All(leader.All(MessageKind.AppendEntries), append => Assert.Equal(append.To == Three, append.HeadersOnly));
+        Assert.All(leader.All(MessageKind.AppendEntries), append =>
+            Assert.Equal(append.To == Three, append.HeadersOnly)
+        );
     }
 
     [Fact] // §4.1, §3.6.2: a truncated change has no lasting effect on the leader that proposed it
@@ -384,12 +411,19 @@ public sealed class Chapter4_Membership
     {
         RestoredState disk = Disk([1, 1, 1], term: 3);
 
-        SingleCore node = Restarted(new RestoredState
-        {
-            HardState = disk.HardState,
-            Log = disk.Log,
-            Memberships = [(new LogIndex(1), ThreeVoters), (new LogIndex(2), Membership.Of(1, 2)), (new LogIndex(3), FiveVoters)],
-        });
+        SingleCore node = Restarted(
+            new RestoredState
+            {
+                HardState = disk.HardState,
+                Log = disk.Log,
+                Memberships =
+                [
+                    (new LogIndex(1), ThreeVoters),
+                    (new LogIndex(2), Membership.Of(1, 2)),
+                    (new LogIndex(3), FiveVoters),
+                ],
+            }
+        );
 
         Assert.Equal(FiveVoters, node.Core.Membership);
     }
@@ -399,17 +433,23 @@ public sealed class Chapter4_Membership
     {
         SingleCore node = Following(log: [1], term: 3);
 
-        node.Receive(Append(Two, 3, 1, 1, count: 1, entriesTerm: 1, commit: 1) with { Membership = Membership.Of(1, 2) });
+        node.Receive(
+            Append(Two, 3, 1, 1, count: 1, entriesTerm: 1, commit: 1) with
+            {
+                Membership = Membership.Of(1, 2),
+            }
+        );
         node.Receive(Append(Two, 3, 1, 2, count: 1, entriesTerm: 1, commit: 1) with { Membership = FiveVoters });
 
         Assert.Equal(FiveVoters, node.Core.Membership);
     }
 
     // Three voters, and two learners that will replace two of them.
-    private static Membership Mixed() => Membership.Of((Member[])
-        [.. ThreeVoters.Members, new(Four, MemberRole.Learner), new(Five, MemberRole.Learner)]);
+    private static Membership Mixed() =>
+        Membership.Of((Member[])[.. ThreeVoters.Members, new(Four, MemberRole.Learner), new(Five, MemberRole.Learner)]);
 
-    private static MembershipChange Replacement() => MembershipChange.None.Promote(Four).Promote(Five).Remove(Two).Remove(Three);
+    private static MembershipChange Replacement() =>
+        MembershipChange.None.Promote(Four).Promote(Five).Remove(Two).Remove(Three);
 
     // Creates a leader in the joint phase from {1, 2, 3} to {1, 4, 5}, with its whole log durable.
     private static SingleCore Replacing(out LogIndex joint)

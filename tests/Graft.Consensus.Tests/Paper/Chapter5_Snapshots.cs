@@ -40,7 +40,10 @@ public sealed class Chapter5_Snapshots
         Assert.True(leader.Core.OfferInstead(Two, EntryId.Of(4, 6), bytes: 7, leader.Now));
         leader.Take();
 
-        Assert.Equal(new Snapshot(EntryId.Of(4, 6), ThreeVoters, new LogIndex(1), 7), leader.The(MessageKind.InstallSnapshot, Two).Snapshot);
+        Assert.Equal(
+            new Snapshot(EntryId.Of(4, 6), ThreeVoters, new LogIndex(1), 7),
+            leader.The(MessageKind.InstallSnapshot, Two).Snapshot
+        );
         leader.Forget();
 
         Assert.True(leader.Core.OfferInstead(Two, EntryId.Zero, bytes: 0, leader.Now));
@@ -101,7 +104,10 @@ public sealed class Chapter5_Snapshots
         SingleCore node = Following(log: [1, 1, 1, 1, 1, 1, 1, 1], term: 3);
         Install(node, SnapshotAt(2, 6));
 
-        Assert.Equal((EntryId.Of(2, 6), EntryId.Of(2, 6), 6UL), (node.Core.Log.Base, node.Core.Log.Last, node.Core.CommitIndex.Value));
+        Assert.Equal(
+            (EntryId.Of(2, 6), EntryId.Of(2, 6), 6UL),
+            (node.Core.Log.Base, node.Core.Log.Last, node.Core.CommitIndex.Value)
+        );
         PersistOrder order = Assert.Single(node.Orders);
         Assert.True(order.ResetLog);
         Assert.Equal(EntryId.Of(2, 6), order.Install!.Last);
@@ -266,15 +272,20 @@ public sealed class Chapter5_Snapshots
     {
         RestoredState disk = Disk([1, 1, 1, 1], term: 3);
 
-        SingleCore node = Restarted(new RestoredState
-        {
-            HardState = disk.HardState,
-            Log = disk.Log,
-            Memberships = disk.Memberships,
-            Snapshot = SnapshotAt(2, 3, FiveVoters, membershipIndex: 2),
-        });
+        SingleCore node = Restarted(
+            new RestoredState
+            {
+                HardState = disk.HardState,
+                Log = disk.Log,
+                Memberships = disk.Memberships,
+                Snapshot = SnapshotAt(2, 3, FiveVoters, membershipIndex: 2),
+            }
+        );
 
-        Assert.Equal((EntryId.Of(2, 3), EntryId.Of(2, 3), 3UL), (node.Core.Log.Base, node.Core.Log.Last, node.Core.CommitIndex.Value));
+        Assert.Equal(
+            (EntryId.Of(2, 3), EntryId.Of(2, 3), 3UL),
+            (node.Core.Log.Base, node.Core.Log.Last, node.Core.CommitIndex.Value)
+        );
         Assert.Equal(FiveVoters, node.Core.Membership);
     }
 
@@ -283,13 +294,15 @@ public sealed class Chapter5_Snapshots
     {
         RestoredState disk = Disk([1, 1, 1, 1, 1], term: 3);
 
-        SingleCore node = Restarted(new RestoredState
-        {
-            HardState = disk.HardState,
-            Log = disk.Log,
-            Memberships = [(new LogIndex(1), ThreeVoters), (new LogIndex(5), Membership.Of(1))],
-            Snapshot = SnapshotAt(2, 3),
-        });
+        SingleCore node = Restarted(
+            new RestoredState
+            {
+                HardState = disk.HardState,
+                Log = disk.Log,
+                Memberships = [(new LogIndex(1), ThreeVoters), (new LogIndex(5), Membership.Of(1))],
+                Snapshot = SnapshotAt(2, 3),
+            }
+        );
 
         Assert.Equal((ThreeVoters, 1UL), (node.Core.Membership, node.Core.MembershipIndex.Value));
     }

@@ -92,8 +92,11 @@ public sealed class Chapter6_Clients
     [Fact] // §6.2, §4.2.1
     public void Learners_do_not_count_for_check_quorum()
     {
-        SingleCore leader = Leader(members: Membership.Of((Member[])
-            [.. ThreeVoters.Members, new(Four, MemberRole.Learner), new(Five, MemberRole.Learner)]));
+        SingleCore leader = Leader(
+            members: Membership.Of(
+                (Member[])[.. ThreeVoters.Members, new(Four, MemberRole.Learner), new(Five, MemberRole.Learner)]
+            )
+        );
         for (int i = 0; i < 12; i++)
         {
             leader.Pass(Heartbeats);
@@ -116,7 +119,10 @@ public sealed class Chapter6_Clients
         Assert.Empty(leader.Reads);
 
         leader.Receive(Answer(leader.The(MessageKind.Heartbeat, Two)));
-        Assert.Equal([new ReadResult(new ReadId(1), ReadOutcome.Confirmed, leader.Core.CommitIndex, ReadLevel.Linearizable)], leader.Reads);
+        Assert.Equal(
+            [new ReadResult(new ReadId(1), ReadOutcome.Confirmed, leader.Core.CommitIndex, ReadLevel.Linearizable)],
+            leader.Reads
+        );
     }
 
     [Fact] // §6.4: one reply is not a quorum
@@ -199,7 +205,14 @@ public sealed class Chapter6_Clients
         Message question = node.The(MessageKind.ReadIndex, Two);
         Assert.Empty(node.Reads);
 
-        node.Receive(Answer(question) with { Flags = MessageFlags.Granted, Last = new LogIndex(7), Commit = new LogIndex(7) });
+        node.Receive(
+            Answer(question) with
+            {
+                Flags = MessageFlags.Granted,
+                Last = new LogIndex(7),
+                Commit = new LogIndex(7),
+            }
+        );
 
         Assert.Equal([(1UL, 7UL), (2UL, 7UL)], node.Reads.Select(read => (read.Id.Value, read.Index.Value)));
         Assert.Equal(1UL, node.Core.CommitIndex.Value);
@@ -225,7 +238,10 @@ public sealed class Chapter6_Clients
 
         node.Receive(Question(Three, sequence: 9) with { Term = new Term(3) });
 
-        Assert.Equal((false, MessageReason.NotLeader), (node.The(MessageKind.ReadIndexReply).IsGranted, node.The(MessageKind.ReadIndexReply).Reason));
+        Assert.Equal(
+            (false, MessageReason.NotLeader),
+            (node.The(MessageKind.ReadIndexReply).IsGranted, node.The(MessageKind.ReadIndexReply).Reason)
+        );
         Assert.Equal(StepOutcome.NotMember, Leader().Receive(Question(Five, sequence: 9)));
     }
 
@@ -423,5 +439,10 @@ public sealed class Chapter6_Clients
     }
 
     private static Message Question(NodeId from, ulong sequence) =>
-        Heartbeat(from, 4) with { Kind = MessageKind.ReadIndex, Round = 0, Sequence = sequence };
+        Heartbeat(from, 4) with
+        {
+            Kind = MessageKind.ReadIndex,
+            Round = 0,
+            Sequence = sequence,
+        };
 }

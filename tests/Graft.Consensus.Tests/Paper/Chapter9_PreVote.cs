@@ -58,7 +58,10 @@ public sealed class Chapter9_PreVote
     {
         SingleCore voter = Follower(term: 8);
         voter.Receive(PreVote(Two, 4, 3, 9));
-        Assert.Equal((MessageReason.TermBehind, new Term(8)), (voter.The(MessageKind.PreVoteReply).Reason, voter.The(MessageKind.PreVoteReply).Term));
+        Assert.Equal(
+            (MessageReason.TermBehind, new Term(8)),
+            (voter.The(MessageKind.PreVoteReply).Reason, voter.The(MessageKind.PreVoteReply).Term)
+        );
 
         SingleCore node = PreCandidate(term: 3);
         node.Receive(Refuse(node.The(MessageKind.PreVote, Two), MessageReason.TermBehind, term: 8));
@@ -224,11 +227,13 @@ public sealed class Chapter9_PreVote
     [Fact] // §6.4.1, §4.2.3: it acknowledged heartbeats before the restart, even if it has lost its log since
     public void A_restarted_voter_that_lost_its_whole_log_keeps_the_promise_that_it_may_have_made()
     {
-        SingleCore node = Restarted(new RestoredState
-        {
-            HardState = new HardState(new Term(3), null, LogIndex.Zero),
-            Lost = new LostEntries(EntryId.Of(3, 5)),
-        });
+        SingleCore node = Restarted(
+            new RestoredState
+            {
+                HardState = new HardState(new Term(3), null, LogIndex.Zero),
+                Lost = new LostEntries(EntryId.Of(3, 5)),
+            }
+        );
 
         node.Receive(RequestVote(Two, 4, 3, 9));
         node.Persist();

@@ -58,10 +58,15 @@ public sealed class LogKindTests
 
         Message reply = node.The(MessageKind.AppendEntriesReply);
         Assert.Equal((false, MessageReason.OtherLogKind, 8UL), (reply.IsGranted, reply.Reason, reply.Sequence));
-        Assert.All(node.All(MessageKind.InstallSnapshotReply), answer => Assert.Equal(MessageReason.OtherLogKind, answer.Reason));
+        Assert.All(node.All(MessageKind.InstallSnapshotReply), answer =>
+            Assert.Equal(MessageReason.OtherLogKind, answer.Reason)
+        );
         Assert.Equal(2, node.All(MessageKind.InstallSnapshotReply).Length);
         Assert.Null(node.ToReceive);
-        Assert.Equal((3UL, 1UL, kind), (node.Core.Log.Last.Index.Value, node.Core.CommitIndex.Value, node.Core.LogKind));
+        Assert.Equal(
+            (3UL, 1UL, kind),
+            (node.Core.Log.Last.Index.Value, node.Core.CommitIndex.Value, node.Core.LogKind)
+        );
     }
 
     [Fact] // the configuration lists it as a full voter, and its headers are up to date
@@ -118,7 +123,12 @@ public sealed class LogKindTests
         Assert.Equal(TransferRefusal.NotEligible, leader.Transfer(Two));
 
         leader.Pass(Heartbeats);
-        leader.Receive(Answer(leader.All(MessageKind.Heartbeat, Two)[^1]) with { FromIncarnation = new Incarnation(2) });
+        leader.Receive(
+            Answer(leader.All(MessageKind.Heartbeat, Two)[^1]) with
+            {
+                FromIncarnation = new Incarnation(2),
+            }
+        );
         Assert.Single(leader.All(MessageKind.AppendEntries, Two));
     }
 
@@ -128,13 +138,19 @@ public sealed class LogKindTests
         SingleCore leader = Leader();
         leader.Change(MembershipChange.None.AddLearner(Four));
         Message probe = leader.The(MessageKind.AppendEntries, Four);
-        Message late = Answer(probe) with { Reason = MessageReason.OtherLogKind, Last = probe.Previous.Index, Sequence = probe.Sequence - 1 };
+        Message late = Answer(probe) with
+        {
+            Reason = MessageReason.OtherLogKind,
+            Last = probe.Previous.Index,
+            Sequence = probe.Sequence - 1,
+        };
 
         Assert.Equal(StepOutcome.Stale, leader.Receive(late));
         Assert.Equal(StepOutcome.Accepted, leader.Receive(late with { Sequence = probe.Sequence }));
     }
 
-    private static MessageFlags FlagsOf(LogKind kind) => kind == LogKind.HeadersOnly ? MessageFlags.HeadersOnly : MessageFlags.None;
+    private static MessageFlags FlagsOf(LogKind kind) =>
+        kind == LogKind.HeadersOnly ? MessageFlags.HeadersOnly : MessageFlags.None;
 
     private static SingleCore Founded() => Restarted(RestoredState.Founding(ThreeVoters));
 
@@ -142,11 +158,13 @@ public sealed class LogKindTests
     private static SingleCore Restored(LogKind kind)
     {
         RestoredState disk = Disk([1, 1, 1], term: 3);
-        return Restarted(new RestoredState
-        {
-            HardState = disk.HardState with { Log = kind },
-            Log = disk.Log,
-            Memberships = disk.Memberships,
-        });
+        return Restarted(
+            new RestoredState
+            {
+                HardState = disk.HardState with { Log = kind },
+                Log = disk.Log,
+                Memberships = disk.Memberships,
+            }
+        );
     }
 }

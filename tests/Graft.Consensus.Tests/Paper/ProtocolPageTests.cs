@@ -8,7 +8,11 @@ namespace Graft.Consensus.Tests.Paper;
 public sealed partial class ProtocolPageTests
 {
     private const BindingFlags Any =
-        BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static | BindingFlags.DeclaredOnly;
+        BindingFlags.Public
+        | BindingFlags.NonPublic
+        | BindingFlags.Instance
+        | BindingFlags.Static
+        | BindingFlags.DeclaredOnly;
 
     [Fact]
     public void Every_rule_names_a_method_and_a_test_that_exist()
@@ -28,17 +32,22 @@ public sealed partial class ProtocolPageTests
     }
 
     private static List<(string[] Methods, string[] Tests)> Rules() =>
-        [.. File.ReadLines(Path.Combine(SourceTree.Root, "docs", "internals", "protocol.md"))
-            .Where(line => line.StartsWith("- `", StringComparison.Ordinal))
-            .Select(line => line.Split("`: `"))
-            .Where(parts => parts.Length == 2)
-            .Select(parts => (NamesIn($"`{parts[1]}"), NamesIn($"{parts[0]}`")))];
+        [
+            .. File.ReadLines(Path.Combine(SourceTree.Root, "docs", "internals", "protocol.md"))
+                .Where(line => line.StartsWith("- `", StringComparison.Ordinal))
+                .Select(line => line.Split("`: `"))
+                .Where(parts => parts.Length == 2)
+                .Select(parts => (NamesIn($"`{parts[1]}"), NamesIn($"{parts[0]}`"))),
+        ];
 
-    private static string[] NamesIn(string cell) => [.. Quoted().Matches(cell).Select(match => match.Groups["name"].Value)];
+    private static string[] NamesIn(string cell) =>
+        [.. Quoted().Matches(cell).Select(match => match.Groups["name"].Value)];
 
     private static HashSet<string> NamesIn(Assembly assembly) =>
-        [.. assembly.GetTypes().Select(type => type.Name),
-            .. assembly.GetTypes().SelectMany(type => type.GetMembers(Any)).Select(member => member.Name)];
+        [
+            .. assembly.GetTypes().Select(type => type.Name),
+            .. assembly.GetTypes().SelectMany(type => type.GetMembers(Any)).Select(member => member.Name),
+        ];
 
     [GeneratedRegex("`(?<name>[^`]+)`", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex Quoted();

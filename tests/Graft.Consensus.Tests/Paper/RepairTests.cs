@@ -25,7 +25,10 @@ public sealed class RepairTests
     [InlineData(4, 2, true)]
     [InlineData(3, 4, false)]
     public void It_votes_only_for_a_candidate_that_has_all_that_it_acknowledged(
-        ulong lastTerm, ulong lastIndex, bool granted)
+        ulong lastTerm,
+        ulong lastIndex,
+        bool granted
+    )
     {
         SingleCore node = Lost(EntryId.Of(3, 5));
         node.Pass(T * 2);
@@ -183,8 +186,7 @@ public sealed class RepairTests
     [Fact]
     public void In_a_joint_configuration_the_new_voters_must_report_their_terms()
     {
-        var joint = Membership.Of(
-        [
+        var joint = Membership.Of([
             new Member(Self, MemberRole.Voter) { VotesInOutgoing = true },
             new Member(Two, MemberRole.Leaving) { VotesInOutgoing = true },
             new Member(Three, MemberRole.Leaving) { VotesInOutgoing = true },
@@ -254,12 +256,14 @@ public sealed class RepairTests
     private static SingleCore Lost(EntryId? highestAcknowledged, Membership? members = null, ulong commit = 1)
     {
         RestoredState disk = Disk([1, 3], term: 3, commit: commit, members: members);
-        return Restarted(new RestoredState
-        {
-            HardState = disk.HardState,
-            Log = disk.Log,
-            Memberships = disk.Memberships,
-            Lost = new LostEntries(highestAcknowledged),
-        });
+        return Restarted(
+            new RestoredState
+            {
+                HardState = disk.HardState,
+                Log = disk.Log,
+                Memberships = disk.Memberships,
+                Lost = new LostEntries(highestAcknowledged),
+            }
+        );
     }
 }

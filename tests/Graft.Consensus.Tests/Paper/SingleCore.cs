@@ -48,14 +48,27 @@ internal sealed class SingleCore
     internal EntryId? Abandoned { get; private set; }
 
     internal static RaftOptions Options(ulong seed = 1) =>
-        new() { Cluster = Cluster, Node = Self, Incarnation = Life, Seed = seed, ElectionTimeout = T };
+        new()
+        {
+            Cluster = Cluster,
+            Node = Self,
+            Incarnation = Life,
+            Seed = seed,
+            ElectionTimeout = T,
+        };
 
     /// <summary>
     /// Creates the contents of a disk. Entry 1 is the configuration, and <paramref name="log"/> lists the term of each
     /// entry.
     /// </summary>
     internal static RestoredState Disk(
-        ulong[] log, ulong term, NodeId? votedFor = null, ulong commit = 1, Membership? members = null) => new()
+        ulong[] log,
+        ulong term,
+        NodeId? votedFor = null,
+        ulong commit = 1,
+        Membership? members = null
+    ) =>
+        new()
         {
             HardState = new HardState(new Term(term), votedFor, new LogIndex(commit)),
             Log = [.. Runs(log)],
@@ -73,7 +86,13 @@ internal sealed class SingleCore
     /// timer has not fired.
     /// </summary>
     internal static SingleCore Follower(
-        ulong[]? log = null, ulong term = 3, NodeId? votedFor = null, ulong commit = 1, Membership? members = null, RaftOptions? options = null)
+        ulong[]? log = null,
+        ulong term = 3,
+        NodeId? votedFor = null,
+        ulong commit = 1,
+        Membership? members = null,
+        RaftOptions? options = null
+    )
     {
         var solo = new SingleCore(Disk(log ?? [1], term, votedFor, commit, members), options ?? Options());
         solo.Now += T;
@@ -81,7 +100,13 @@ internal sealed class SingleCore
     }
 
     /// <summary>Creates a follower that has just received a heartbeat from node 2 in <paramref name="term"/>.</summary>
-    internal static SingleCore Following(ulong[]? log = null, ulong term = 3, ulong commit = 1, Membership? members = null, RaftOptions? options = null)
+    internal static SingleCore Following(
+        ulong[]? log = null,
+        ulong term = 3,
+        ulong commit = 1,
+        Membership? members = null,
+        RaftOptions? options = null
+    )
     {
         SingleCore solo = Follower(log, term, null, commit, members, options);
         solo.Receive(Heartbeat(Two, term));
@@ -92,7 +117,12 @@ internal sealed class SingleCore
     /// <summary>
     /// Creates a pre-candidate that has sent its pre-vote requests. Its term is still <paramref name="term"/>.
     /// </summary>
-    internal static SingleCore PreCandidate(ulong[]? log = null, ulong term = 3, Membership? members = null, RaftOptions? options = null)
+    internal static SingleCore PreCandidate(
+        ulong[]? log = null,
+        ulong term = 3,
+        Membership? members = null,
+        RaftOptions? options = null
+    )
     {
         SingleCore solo = Follower(log, term, null, 1, members, options);
         Assert.True(solo.Core.Campaign(solo.Now));
@@ -101,7 +131,12 @@ internal sealed class SingleCore
     }
 
     /// <summary>Creates a candidate in <paramref name="term"/> + 1 whose term and vote are not durable yet.</summary>
-    internal static SingleCore Candidate(ulong[]? log = null, ulong term = 3, Membership? members = null, RaftOptions? options = null)
+    internal static SingleCore Candidate(
+        ulong[]? log = null,
+        ulong term = 3,
+        Membership? members = null,
+        RaftOptions? options = null
+    )
     {
         SingleCore solo = PreCandidate(log, term, members, options);
         foreach (Message question in solo.All(MessageKind.PreVote))
@@ -121,7 +156,12 @@ internal sealed class SingleCore
     /// Creates a newly elected leader of <paramref name="term"/> + 1. Its no-op entry is neither durable nor
     /// acknowledged.
     /// </summary>
-    internal static SingleCore Elected(ulong[]? log = null, ulong term = 3, Membership? members = null, RaftOptions? options = null)
+    internal static SingleCore Elected(
+        ulong[]? log = null,
+        ulong term = 3,
+        Membership? members = null,
+        RaftOptions? options = null
+    )
     {
         SingleCore solo = Candidate(log, term, members, options);
         solo.Persist();
@@ -139,7 +179,12 @@ internal sealed class SingleCore
     }
 
     /// <summary>A leader of <paramref name="term"/> + 1 whose whole log is durable and committed everywhere.</summary>
-    internal static SingleCore Leader(ulong[]? log = null, ulong term = 3, Membership? members = null, RaftOptions? options = null)
+    internal static SingleCore Leader(
+        ulong[]? log = null,
+        ulong term = 3,
+        Membership? members = null,
+        RaftOptions? options = null
+    )
     {
         SingleCore solo = Elected(log, term, members, options);
         solo.Persist();
@@ -159,46 +204,86 @@ internal sealed class SingleCore
         return solo;
     }
 
-    internal static Message RequestVote(NodeId from, ulong term, ulong lastTerm, ulong lastIndex, MessageFlags flags = MessageFlags.None) =>
-        Draft(MessageKind.RequestVote, from, term) with { Entry = EntryId.Of(lastTerm, lastIndex), Sequence = 1, Flags = flags };
+    internal static Message RequestVote(
+        NodeId from,
+        ulong term,
+        ulong lastTerm,
+        ulong lastIndex,
+        MessageFlags flags = MessageFlags.None
+    ) =>
+        Draft(MessageKind.RequestVote, from, term) with
+        {
+            Entry = EntryId.Of(lastTerm, lastIndex),
+            Sequence = 1,
+            Flags = flags,
+        };
 
     internal static Message PreVote(NodeId from, ulong term, ulong lastTerm, ulong lastIndex) =>
-        RequestVote(from, term, lastTerm, lastIndex) with { Kind = MessageKind.PreVote };
+        RequestVote(from, term, lastTerm, lastIndex) with
+        {
+            Kind = MessageKind.PreVote,
+        };
 
     /// <summary>
     /// Creates an append of entries of one term that follow (<paramref name="previousTerm"/>,
     /// <paramref name="previous"/>).
     /// </summary>
     internal static Message Append(
-        NodeId from, ulong term, ulong previousTerm, ulong previous, ulong count = 0, ulong entriesTerm = 0, ulong commit = 0, ulong sequence = 1) =>
+        NodeId from,
+        ulong term,
+        ulong previousTerm,
+        ulong previous,
+        ulong count = 0,
+        ulong entriesTerm = 0,
+        ulong commit = 0,
+        ulong sequence = 1
+    ) =>
         Draft(MessageKind.AppendEntries, from, term) with
         {
             Entry = EntryId.Of(previousTerm, previous),
             Last = new LogIndex(previous + count),
-            EntriesTerm = new Term(count == 0 ? 0 : entriesTerm == 0 ? term : entriesTerm),
+            EntriesTerm = new Term(
+                count == 0 ? 0
+                : entriesTerm == 0 ? term
+                : entriesTerm
+            ),
             Commit = new LogIndex(commit),
             Round = 1,
             Sequence = sequence,
         };
 
     internal static Message Heartbeat(NodeId from, ulong term, ulong commit = 0, ulong round = 1) =>
-        Draft(MessageKind.Heartbeat, from, term) with { Commit = new LogIndex(commit), Round = round };
+        Draft(MessageKind.Heartbeat, from, term) with
+        {
+            Commit = new LogIndex(commit),
+            Round = round,
+        };
 
     internal static Message TimeoutNow(NodeId from, ulong term, ulong last) =>
-        Draft(MessageKind.TimeoutNow, from, term) with { Last = new LogIndex(last) };
+        Draft(MessageKind.TimeoutNow, from, term) with
+        {
+            Last = new LogIndex(last),
+        };
 
     internal static Message Offer(NodeId from, ulong term, Snapshot snapshot) =>
-        Draft(MessageKind.InstallSnapshot, from, term) with { Snapshot = snapshot, Round = 1 };
+        Draft(MessageKind.InstallSnapshot, from, term) with
+        {
+            Snapshot = snapshot,
+            Round = 1,
+        };
 
     /// <summary>Creates a reply that grants <paramref name="request"/>.</summary>
-    internal static Message Grant(Message request) =>
-        Answer(request) with { Flags = MessageFlags.Granted };
+    internal static Message Grant(Message request) => Answer(request) with { Flags = MessageFlags.Granted };
 
     /// <summary>
     /// Creates a reply that rejects <paramref name="request"/>, from a peer in <paramref name="term"/>.
     /// </summary>
     internal static Message Refuse(Message request, MessageReason reason, ulong term) =>
-        Answer(request) with { Reason = reason, Term = new Term(term) };
+        Answer(request) with
+        {
+            Reason = reason,
+            Term = new Term(term),
+        };
 
     /// <summary>Creates a rejection of an append, with a hint where the logs may match.</summary>
     internal static Message RefuseAppend(Message append, ulong hintTerm, ulong hint) =>
@@ -222,10 +307,18 @@ internal sealed class SingleCore
 
     /// <summary>Creates the default reply to a message, with the same round, sequence and term.</summary>
     internal static Message Answer(Message message) =>
-        Draft(message.Kind + 1, message.To, message.Term.Value) with { Round = message.Round, Sequence = message.Sequence };
+        Draft(message.Kind + 1, message.To, message.Term.Value) with
+        {
+            Round = message.Round,
+            Sequence = message.Sequence,
+        };
 
-    internal static Snapshot SnapshotAt(ulong term, ulong index, Membership? members = null, ulong membershipIndex = 1) =>
-        new(EntryId.Of(term, index), members ?? ThreeVoters, new LogIndex(membershipIndex));
+    internal static Snapshot SnapshotAt(
+        ulong term,
+        ulong index,
+        Membership? members = null,
+        ulong membershipIndex = 1
+    ) => new(EntryId.Of(term, index), members ?? ThreeVoters, new LogIndex(membershipIndex));
 
     /// <summary>Passes a message to the core without collecting its output.</summary>
     internal StepOutcome Feed(Message message)
@@ -368,7 +461,11 @@ internal sealed class SingleCore
 
     /// <summary>Returns the highest index acknowledged to <paramref name="leader"/>, or zero if none.</summary>
     internal ulong AcknowledgedTo(NodeId leader) =>
-        All(MessageKind.AppendEntriesReply, leader).Where(reply => reply.IsGranted).Select(reply => reply.Last.Value).DefaultIfEmpty().Max();
+        All(MessageKind.AppendEntriesReply, leader)
+            .Where(reply => reply.IsGranted)
+            .Select(reply => reply.Last.Value)
+            .DefaultIfEmpty()
+            .Max();
 
     /// <summary>The terms of the whole log above its base.</summary>
     internal ulong[] Terms()
@@ -382,16 +479,17 @@ internal sealed class SingleCore
         return [.. terms];
     }
 
-    private static Message Draft(MessageKind kind, NodeId from, ulong term) => new()
-    {
-        Kind = kind,
-        Cluster = Cluster,
-        From = from,
-        FromIncarnation = new Incarnation(1),
-        To = Self,
-        ToIncarnation = Life,
-        Term = new Term(term),
-    };
+    private static Message Draft(MessageKind kind, NodeId from, ulong term) =>
+        new()
+        {
+            Kind = kind,
+            Cluster = Cluster,
+            From = from,
+            FromIncarnation = new Incarnation(1),
+            To = Self,
+            ToIncarnation = Life,
+            Term = new Term(term),
+        };
 
     private static IEnumerable<TermRun> Runs(ulong[] log) =>
         from entry in log.Index()

@@ -107,7 +107,12 @@ public sealed class WitnessTests
         leader.Receive(Answer(leader.The(MessageKind.Heartbeat, Two)) with { FromIncarnation = new Incarnation(2) });
         Assert.Null(leader.Core.CopyShortage);
 
-        leader.Receive(RefuseAppend(leader.The(MessageKind.AppendEntries, Two), 1, 1) with { FromIncarnation = new Incarnation(2) });
+        leader.Receive(
+            RefuseAppend(leader.The(MessageKind.AppendEntries, Two), 1, 1) with
+            {
+                FromIncarnation = new Incarnation(2),
+            }
+        );
         Assert.Equal(new CopyShortage(new LogIndex(1), 1, 2), leader.Core.CopyShortage);
     }
 
@@ -118,16 +123,22 @@ public sealed class WitnessTests
         leader.Persist();
 
         PassWith(leader, T - Heartbeats, Three);
-        Assert.DoesNotContain(leader.All(MessageKind.AppendEntries, Three), append => append.Last == leader.Core.Log.Last.Index);
+        Assert.DoesNotContain(leader.All(MessageKind.AppendEntries, Three), append =>
+            append.Last == leader.Core.Log.Last.Index
+        );
 
         PassWith(leader, Heartbeats * 2, Three);
-        Assert.Contains(leader.All(MessageKind.AppendEntries, Three), append => append.Last == leader.Core.Log.Last.Index);
+        Assert.Contains(leader.All(MessageKind.AppendEntries, Three), append =>
+            append.Last == leader.Core.Log.Last.Index
+        );
     }
 
     [Theory] // Otherwise each failover would take an election timeout longer.
     [InlineData(false)]
     [InlineData(true)]
-    public void The_leader_whose_silence_called_the_election_is_waited_for_only_if_it_has_answered_since(bool hasAnswered)
+    public void The_leader_whose_silence_called_the_election_is_waited_for_only_if_it_has_answered_since(
+        bool hasAnswered
+    )
     {
         SingleCore node = Following(members: TwoAndWitness);
         node.Pass(T * 1.5);
@@ -146,7 +157,10 @@ public sealed class WitnessTests
         // The leader first probes where the logs match.
         node.Receive(Ack(Three, node.Core, 1));
 
-        Assert.Equal(!hasAnswered, node.All(MessageKind.AppendEntries, Three).Any(append => append.Last == node.Core.Log.Last.Index));
+        Assert.Equal(
+            !hasAnswered,
+            node.All(MessageKind.AppendEntries, Three).Any(append => append.Last == node.Core.Log.Last.Index)
+        );
     }
 
     [Fact]
@@ -182,8 +196,17 @@ public sealed class WitnessTests
     public void A_commit_waits_for_the_copies_of_both_halves_while_members_are_exchanged()
     {
         // Node 4 replaces node 2, and the witness stays.
-        SingleCore leader = Leader(members: Membership.Of((Member[])
-            [new(Self, MemberRole.Voter), new(Two, MemberRole.Voter), new(Three, MemberRole.Voter, IsWitness: true), new(Four, MemberRole.Learner)]));
+        SingleCore leader = Leader(
+            members: Membership.Of(
+                (Member[])
+                    [
+                        new(Self, MemberRole.Voter),
+                        new(Two, MemberRole.Voter),
+                        new(Three, MemberRole.Voter, IsWitness: true),
+                        new(Four, MemberRole.Learner),
+                    ]
+            )
+        );
         Assert.True(leader.Change(MembershipChange.None.Promote(Four).Remove(Two)).IsAppended);
         leader.Persist();
 
@@ -203,12 +226,17 @@ public sealed class WitnessTests
     [InlineData(3, 2)]
     [InlineData(4, 3)]
     [InlineData(5, 2)]
-    public void Whichever_minority_is_lost_a_member_is_left_that_has_all_that_the_witnesses_have(int full, int witnesses)
+    public void Whichever_minority_is_lost_a_member_is_left_that_has_all_that_the_witnesses_have(
+        int full,
+        int witnesses
+    )
     {
         Membership members = Of(full, witnesses);
         var random = new SeededRandom((ulong)((full * 10) + witnesses));
         SingleCore leader = Leader(members: members);
-        var has = members.Members.ToArray().ToDictionary(static member => member.Id, _ => leader.Core.Log.Last.Index.Value);
+        var has = members
+            .Members.ToArray()
+            .ToDictionary(static member => member.Id, _ => leader.Core.Log.Last.Index.Value);
         for (int step = 0; step < 200; step++)
         {
             if (random.Chance(300))
@@ -220,21 +248,37 @@ public sealed class WitnessTests
 
             // A random member stores part of the entries sent to it.
             Member one = members.Members[random.Next(1, members.Members.Length - 1)];
-            ulong sent = leader.All(MessageKind.AppendEntries, one.Id).Select(static append => append.Last.Value).Append(has[one.Id]).Max();
+            ulong sent = leader
+                .All(MessageKind.AppendEntries, one.Id)
+                .Select(static append => append.Last.Value)
+                .Append(has[one.Id])
+                .Max();
             has[one.Id] += (ulong)random.Next(0, (int)(sent - has[one.Id]));
             leader.Receive(Ack(one.Id, leader.Core, has[one.Id]));
 
             Assert.Null(leader.Core.CopyShortage);
-            ulong most = members.Members.ToArray().Where(static member => member.IsWitness).Max(member => has[member.Id]);
-            int copies = members.Members.ToArray().Count(member => !member.IsWitness && has[member.Id] >= Math.Max(most, leader.Core.CommitIndex.Value));
-            Assert.True(copies > members.Quorum.Incoming.Tolerance, $"{copies} of {full} have what a witness has, up to {most}.");
+            ulong most = members
+                .Members.ToArray()
+                .Where(static member => member.IsWitness)
+                .Max(member => has[member.Id]);
+            int copies = members
+                .Members.ToArray()
+                .Count(member => !member.IsWitness && has[member.Id] >= Math.Max(most, leader.Core.CommitIndex.Value));
+            Assert.True(
+                copies > members.Quorum.Incoming.Tolerance,
+                $"{copies} of {full} have what a witness has, up to {most}."
+            );
         }
 
         Assert.True(leader.Core.CommitIndex.Value > 20, $"{leader.Core.CommitIndex}");
     }
 
-    private static Membership Of(int full, int witnesses) => Membership.Of(
-        Enumerable.Range(1, full + witnesses).Select(id => new Member(new NodeId((ulong)id), MemberRole.Voter, IsWitness: id > full)));
+    private static Membership Of(int full, int witnesses) =>
+        Membership.Of(
+            Enumerable
+                .Range(1, full + witnesses)
+                .Select(id => new Member(new NodeId((ulong)id), MemberRole.Voter, IsWitness: id > full))
+        );
 
     // Creates a leader for which the witness has completed commits while node 2 was unresponsive.
     private static SingleCore InSingleCopy(out LogIndex committed)

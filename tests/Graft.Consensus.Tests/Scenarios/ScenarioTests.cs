@@ -11,7 +11,12 @@ public sealed class ScenarioTests
     private const string Folder = "tests/Graft.Consensus.Tests/Scenarios/scripts";
 
     public static TheoryData<string> Scripts() =>
-        [.. Directory.EnumerateFiles(BuiltFolder, "*.txt").Select(path => Path.GetFileNameWithoutExtension(path)).Order(StringComparer.Ordinal)];
+        [
+            .. Directory
+                .EnumerateFiles(BuiltFolder, "*.txt")
+                .Select(path => Path.GetFileNameWithoutExtension(path))
+                .Order(StringComparer.Ordinal),
+        ];
 
     [Theory]
     [MemberData(nameof(Scripts))]

@@ -51,7 +51,10 @@ internal sealed class Script
         var text = new StringBuilder();
         for (int i = 0; i < Blocks.Count; i++)
         {
-            text.AppendJoin('\n', (i == 0 ? [] : new[] { string.Empty }).Concat(Blocks[i].Head).Append(Dashes).Concat(outputs[i]));
+            text.AppendJoin(
+                '\n',
+                (i == 0 ? [] : new[] { string.Empty }).Concat(Blocks[i].Head).Append(Dashes).Concat(outputs[i])
+            );
             text.Append('\n');
         }
 

@@ -117,7 +117,8 @@ internal sealed class ScriptCommand
             : throw Error($"'{text}' is no number ({what})");
 
     private TimeSpan ToTime(string text) =>
-        text.EndsWith("ms", StringComparison.Ordinal) && int.TryParse(text[..^2], CultureInfo.InvariantCulture, out int milliseconds)
+        text.EndsWith("ms", StringComparison.Ordinal)
+        && int.TryParse(text[..^2], CultureInfo.InvariantCulture, out int milliseconds)
             ? TimeSpan.FromMilliseconds(milliseconds)
             : throw Error($"'{text}' is no time like 200ms");
 }

@@ -74,8 +74,18 @@ internal sealed partial class ScriptRunner
     {
         LabNode node = Awake(command, lab);
         int sent = lab.Log.Count;
-        ReadId read = lab.Read(node.Id.Value, command.Named<ReadLevel>("level") ?? ReadLevel.Linearizable, command.Time("timeout"));
-        string[] asked = [.. lab.Log.Skip(sent).Where(message => message.Kind is MessageKind.Heartbeat or MessageKind.ReadIndex).Select(message => $"{message.To}")];
+        ReadId read = lab.Read(
+            node.Id.Value,
+            command.Named<ReadLevel>("level") ?? ReadLevel.Linearizable,
+            command.Time("timeout")
+        );
+        string[] asked =
+        [
+            .. lab
+                .Log.Skip(sent)
+                .Where(message => message.Kind is MessageKind.Heartbeat or MessageKind.ReadIndex)
+                .Select(message => $"{message.To}"),
+        ];
         if (asked.Length > 0)
         {
             Say($"{node.Id} asks {string.Join(", ", asked)}");
@@ -90,11 +100,17 @@ internal sealed partial class ScriptRunner
     private void Transfer(ScriptCommand command, ScriptedCluster lab)
     {
         LabNode node = Awake(command, lab);
-        TransferRefusal refusal = node.Core.TransferLeadership(command.Node("to"), command.Time("timeout") ?? ScriptedCluster.T, node.Clock.Read(lab.Now));
+        TransferRefusal refusal = node.Core.TransferLeadership(
+            command.Node("to"),
+            command.Time("timeout") ?? ScriptedCluster.T,
+            node.Clock.Read(lab.Now)
+        );
         lab.Settle(node);
-        Say(refusal == TransferRefusal.None
-            ? $"{node.Id} hands over to {node.Core.Status(node.Clock.Read(lab.Now)).TransferTarget}"
-            : $"{node.Id} refuses the transfer: {LabNarrator.Words(refusal)}");
+        Say(
+            refusal == TransferRefusal.None
+                ? $"{node.Id} hands over to {node.Core.Status(node.Clock.Read(lab.Now)).TransferTarget}"
+                : $"{node.Id} refuses the transfer: {LabNarrator.Words(refusal)}"
+        );
     }
 
     private void Change(ScriptCommand command, ScriptedCluster lab)
@@ -132,7 +148,8 @@ internal sealed partial class ScriptRunner
             case "log":
                 foreach (LabNode each in Chosen(command, lab))
                 {
-                    string unstored = each.Core.DurableIndex == each.Last.Index ? "" : $", stored {each.Core.DurableIndex}";
+                    string unstored =
+                        each.Core.DurableIndex == each.Last.Index ? "" : $", stored {each.Core.DurableIndex}";
                     Say($"{each.Id} log {LabNarrator.Describe(each.Core.Log)}, commit {each.Commit}{unstored}");
                 }
 
@@ -145,7 +162,9 @@ internal sealed partial class ScriptRunner
 
                 return true;
             case "state":
-                foreach (IGrouping<Graft.Simulation.Core.StateImage, LabNode> alike in lab.Up.GroupBy(each => each.State))
+                foreach (
+                    IGrouping<Graft.Simulation.Core.StateImage, LabNode> alike in lab.Up.GroupBy(each => each.State)
+                )
                 {
                     Say($"{string.Join(", ", alike.Select(each => each.Id))} applied {alike.Key.Applied}");
                 }

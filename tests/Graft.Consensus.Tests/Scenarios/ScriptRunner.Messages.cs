@@ -56,7 +56,9 @@ internal sealed partial class ScriptRunner
         NodeId? to = command.Node("to");
         MessageKind? kind = command.Named<MessageKind>("kind");
         return message =>
-            (from is null || message.From == from) && (to is null || message.To == to) && (kind is null || message.Kind == kind);
+            (from is null || message.From == from)
+            && (to is null || message.To == to)
+            && (kind is null || message.Kind == kind);
     }
 
     private void Deliver(ScriptCommand command, ScriptedCluster lab)

@@ -38,9 +38,11 @@ internal sealed partial class ScriptRunner
             case "snapshot":
                 LabNode holder = Awake(command, lab);
                 bool isTaken = lab.Snapshot(holder.Id.Value, command.Number("trailing") ?? 0);
-                Say(isTaken
-                    ? $"{holder.Id} has the snapshot {holder.Disk.Snapshot!.Snapshot.Last}, log {LabNarrator.Describe(holder.Core.Log)}"
-                    : $"{holder.Id} has nothing new to take a snapshot of");
+                Say(
+                    isTaken
+                        ? $"{holder.Id} has the snapshot {holder.Disk.Snapshot!.Snapshot.Last}, log {LabNarrator.Describe(holder.Core.Log)}"
+                        : $"{holder.Id} has nothing new to take a snapshot of"
+                );
                 return true;
             case "fetch":
                 Fetch(command, lab);
@@ -78,8 +80,7 @@ internal sealed partial class ScriptRunner
         do
         {
             lab.CompleteWrite(node.Id.Value, position);
-        }
-        while (how == "all" && node.Disk.Pending.Count > 0);
+        } while (how == "all" && node.Disk.Pending.Count > 0);
 
         Say($"{node.Id} has stored {node.Core.DurableIndex}");
     }

@@ -41,9 +41,18 @@ internal sealed partial class ScriptRunner(string file)
                 Do(command);
                 command.EnsureNothingLeft();
             }
-            catch (Exception exception) when (exception is InvariantViolationException or ArgumentException or OverflowException or Xunit.Sdk.XunitException)
+            catch (Exception exception)
+                when (exception
+                        is InvariantViolationException
+                            or ArgumentException
+                            or OverflowException
+                            or Xunit.Sdk.XunitException
+                )
             {
-                throw command.Error($"{exception.Message}\nuntil then:\n{string.Join('\n', _narrator.Lines)}", exception);
+                throw command.Error(
+                    $"{exception.Message}\nuntil then:\n{string.Join('\n', _narrator.Lines)}",
+                    exception
+                );
             }
         }
 
@@ -63,7 +72,8 @@ internal sealed partial class ScriptRunner(string file)
         }
 
         ScriptedCluster lab = _lab ?? throw command.Error("A script begins with 'cluster'");
-        bool isKnown = DoMessages(command, lab) || DoNodes(command, lab) || DoClients(command, lab) || DoViews(command, lab);
+        bool isKnown =
+            DoMessages(command, lab) || DoNodes(command, lab) || DoClients(command, lab) || DoViews(command, lab);
         if (!isKnown)
         {
             throw command.Error($"'{command.Verb}' is no command");
@@ -77,7 +87,9 @@ internal sealed partial class ScriptRunner(string file)
             throw command.Error("There is a cluster already");
         }
 
-        IEnumerable<Member> members = command.Nodes("voters").Select(id => new Member(id, MemberRole.Voter))
+        IEnumerable<Member> members = command
+            .Nodes("voters")
+            .Select(id => new Member(id, MemberRole.Voter))
             .Concat(command.Nodes("learners").Select(id => new Member(id, MemberRole.Learner)))
             .Concat(command.Nodes("witnesses").Select(id => new Member(id, MemberRole.Voter, IsWitness: true)));
         TimeSpan timeout = command.Time("T") ?? ScriptedCluster.T;
@@ -85,19 +97,16 @@ internal sealed partial class ScriptRunner(string file)
         int bytes = (int)(command.Number("bytes") ?? 1 << 20);
         string? fetch = command.Text("fetch");
         _lab = new ScriptedCluster(Membership.Of(members), (id, incarnation) => new RaftOptions
-        {
-            Cluster = ScriptedCluster.Cluster,
-            Node = new NodeId(id),
-            Incarnation = incarnation,
-            Seed = (id * 1000) + incarnation.Value,
-            ElectionTimeout = timeout,
-            MessageEntriesMax = entries,
-            MessageBytesMax = bytes,
-            UncommittedEntriesMax = 1024,
-        })
-        {
-            HoldSnapshots = fetch == "hand",
-        };
+            {
+                Cluster = ScriptedCluster.Cluster,
+                Node = new NodeId(id),
+                Incarnation = incarnation,
+                Seed = (id * 1000) + incarnation.Value,
+                ElectionTimeout = timeout,
+                MessageEntriesMax = entries,
+                MessageBytesMax = bytes,
+                UncommittedEntriesMax = 1024,
+            }) { HoldSnapshots = fetch == "hand" };
         foreach (LabNode node in _lab.Nodes)
         {
             _narrator.Started(node);

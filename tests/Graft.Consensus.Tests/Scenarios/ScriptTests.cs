@@ -15,7 +15,9 @@ public sealed class ScriptTests
     {
         var script = Script.Parse("a.txt", $"cluster voters=1,2,3\n{command}\n----\n");
 
-        ScriptException error = Assert.Throws<ScriptException>(() => new ScriptRunner(script.Name).Run(script.Blocks[0]));
+        ScriptException error = Assert.Throws<ScriptException>(() =>
+            new ScriptRunner(script.Name).Run(script.Blocks[0])
+        );
 
         Assert.StartsWith(place, error.Message, StringComparison.Ordinal);
         Assert.Contains(what, error.Message, StringComparison.Ordinal);

@@ -28,16 +28,20 @@ public sealed class SeedDefects_GoGraft
         var lab = new ScriptedCluster(1, 2, 3);
         lab.Elect(1);
         lab.TimeOut(2);
-        lab.Inject(lab.Draft(MessageKind.PreVoteReply, from: 1, to: 2, term: 2) with
-        {
-            Reason = MessageReason.LogBehind,
-            Sequence = lab.LastSent(MessageKind.PreVote, from: 2).Sequence,
-        });
-        lab.Inject(lab.Draft(MessageKind.PreVoteReply, from: 3, to: 2, term: 2) with
-        {
-            Reason = MessageReason.LogBehind,
-            Sequence = lab.LastSent(MessageKind.PreVote, from: 2).Sequence,
-        });
+        lab.Inject(
+            lab.Draft(MessageKind.PreVoteReply, from: 1, to: 2, term: 2) with
+            {
+                Reason = MessageReason.LogBehind,
+                Sequence = lab.LastSent(MessageKind.PreVote, from: 2).Sequence,
+            }
+        );
+        lab.Inject(
+            lab.Draft(MessageKind.PreVoteReply, from: 3, to: 2, term: 2) with
+            {
+                Reason = MessageReason.LogBehind,
+                Sequence = lab.LastSent(MessageKind.PreVote, from: 2).Sequence,
+            }
+        );
         Assert.Equal(Role.Follower, lab[2].Role);
 
         lab.Inject(lab.VoteRequest(from: 3, to: 2, term: 2) with { Entry = EntryId.Of(1, 99) });
@@ -126,11 +130,13 @@ public sealed class SeedDefects_GoGraft
         Assert.Equal(101, lab.Log.Count(ScriptedCluster.Of(MessageKind.AppendEntries, from: 1, to: 2)));
     }
 
-    internal static ScriptedCluster ThreeVotersAndALearner() => new(Membership.Of(
-    [
-        new Member(new NodeId(1), MemberRole.Voter),
-        new Member(new NodeId(2), MemberRole.Voter),
-        new Member(new NodeId(3), MemberRole.Voter),
-        new Member(new NodeId(4), MemberRole.Learner),
-    ]));
+    internal static ScriptedCluster ThreeVotersAndALearner() =>
+        new(
+            Membership.Of([
+                new Member(new NodeId(1), MemberRole.Voter),
+                new Member(new NodeId(2), MemberRole.Voter),
+                new Member(new NodeId(3), MemberRole.Voter),
+                new Member(new NodeId(4), MemberRole.Learner),
+            ])
+        );
 }

@@ -66,7 +66,13 @@ public sealed class SeedDefects_PythonGraft
         Instant due = lab[2].Core.NextDeadline;
         lab.Skip(ScriptedCluster.Ms(100));
 
-        lab.Inject(lab.Draft(MessageKind.AppendEntries, from: 1, to: 2, term: 2) with { Entry = EntryId.Of(1, 1), Last = new LogIndex(1) });
+        lab.Inject(
+            lab.Draft(MessageKind.AppendEntries, from: 1, to: 2, term: 2) with
+            {
+                Entry = EntryId.Of(1, 1),
+                Last = new LogIndex(1),
+            }
+        );
 
         Assert.Equal(due, lab[2].Core.NextDeadline);
         Assert.Equal(MessageReason.TermBehind, lab.LastSent(MessageKind.AppendEntriesReply, from: 2).Reason);

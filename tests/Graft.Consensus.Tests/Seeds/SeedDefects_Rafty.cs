@@ -71,12 +71,14 @@ public sealed class SeedDefects_Rafty
         lab.Elect(1);
         EntryId last = lab[2].Last;
 
-        lab.Inject(lab.Draft(MessageKind.AppendEntries, from: 1, to: 2, term: 2) with
-        {
-            Entry = EntryId.Of(2, last.Index.Value + 3),
-            Last = last.Index + 4,
-            EntriesTerm = new Term(2),
-        });
+        lab.Inject(
+            lab.Draft(MessageKind.AppendEntries, from: 1, to: 2, term: 2) with
+            {
+                Entry = EntryId.Of(2, last.Index.Value + 3),
+                Last = last.Index + 4,
+                EntriesTerm = new Term(2),
+            }
+        );
 
         Assert.Equal(last, lab[2].Last);
         Assert.Equal(MessageReason.LogMismatch, lab.LastSent(MessageKind.AppendEntriesReply, from: 2).Reason);
@@ -134,13 +136,15 @@ public sealed class SeedDefects_Rafty
 
         lab.Change(1, MembershipChange.None.Demote(new NodeId(4)));
         lab.Run(ScriptedCluster.Ms(200));
-        Assert.Equal(Membership.Of(
-        [
-            new Member(new NodeId(1), MemberRole.Voter),
-            new Member(new NodeId(2), MemberRole.Voter),
-            new Member(new NodeId(3), MemberRole.Voter),
-            new Member(new NodeId(4), MemberRole.Learner),
-        ]), lab[2].Membership);
+        Assert.Equal(
+            Membership.Of([
+                new Member(new NodeId(1), MemberRole.Voter),
+                new Member(new NodeId(2), MemberRole.Voter),
+                new Member(new NodeId(3), MemberRole.Voter),
+                new Member(new NodeId(4), MemberRole.Learner),
+            ]),
+            lab[2].Membership
+        );
         lab.Change(1, MembershipChange.None.Remove(new NodeId(4)));
         lab.Run(ScriptedCluster.Ms(200));
 
@@ -176,7 +180,10 @@ public sealed class SeedDefects_Rafty
         }
 
         Assert.False(lab[1].Membership.IsVoter(new NodeId(4)));
-        Assert.Equal(MembershipRefusal.NotCaughtUp, lab.Change(1, MembershipChange.None.Promote(new NodeId(4))).Refusal);
+        Assert.Equal(
+            MembershipRefusal.NotCaughtUp,
+            lab.Change(1, MembershipChange.None.Promote(new NodeId(4))).Refusal
+        );
         Assert.True(lab.Change(1, MembershipChange.None.Remove(new NodeId(4))).IsAppended);
         lab.Run(ScriptedCluster.T);
         Assert.Equal(Membership.Of(1, 2, 3), lab[1].Membership);

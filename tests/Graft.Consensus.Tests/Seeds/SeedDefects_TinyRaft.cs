@@ -76,12 +76,26 @@ public sealed class SeedDefects_TinyRaft
         lab.Crash(1);
         lab.Restart(1);
         lab.Elect(2);
-        Message append = lab.Log.First(m => m.Kind == MessageKind.AppendEntries && m.From.Value == 2 && m.EntryCount > 0);
+        Message append = lab.Log.First(m =>
+            m.Kind == MessageKind.AppendEntries && m.From.Value == 2 && m.EntryCount > 0
+        );
         Assert.True(lab[3].Term < append.Term);
 
-        lab.Inject(new Envelope(
-            append with { To = new NodeId(3), ToIncarnation = Incarnation.Unknown },
-            [.. lab[2].Disk.Entries.Where(entry => entry.Id.Index > append.Previous.Index && entry.Id.Index <= append.Last)]));
+        lab.Inject(
+            new Envelope(
+                append with
+                {
+                    To = new NodeId(3),
+                    ToIncarnation = Incarnation.Unknown,
+                },
+                [
+                    .. lab[2]
+                        .Disk.Entries.Where(entry =>
+                            entry.Id.Index > append.Previous.Index && entry.Id.Index <= append.Last
+                        ),
+                ]
+            )
+        );
 
         Assert.Equal(append.Last, lab[3].Last.Index);
         Assert.Equal(append.Term, lab[3].Last.Term);
@@ -102,13 +116,15 @@ public sealed class SeedDefects_TinyRaft
         foreach (ulong follower in (ulong[])[2, 3])
         {
             Assert.True(lab[follower].Commit < write.Last.Index);
-            lab.Inject(lab.Draft(MessageKind.AppendEntriesReply, follower, to: 1, term: 2) with
-            {
-                Reason = MessageReason.LogMismatch,
-                Last = sent.Previous.Index,
-                Entry = sent.Previous,
-                Sequence = sent.Sequence,
-            });
+            lab.Inject(
+                lab.Draft(MessageKind.AppendEntriesReply, follower, to: 1, term: 2) with
+                {
+                    Reason = MessageReason.LogMismatch,
+                    Last = sent.Previous.Index,
+                    Entry = sent.Previous,
+                    Sequence = sent.Sequence,
+                }
+            );
         }
 
         Assert.True(lab[1].Commit < write.Last.Index);

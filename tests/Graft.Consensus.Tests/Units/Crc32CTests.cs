@@ -5,7 +5,8 @@ namespace Graft.Consensus.Tests.Units;
 public sealed class Crc32CTests
 {
     [Fact]
-    public void The_standard_check_value_matches() => Assert.Equal(0xE3069283u, Crc32C.Of(Encoding.ASCII.GetBytes("123456789")));
+    public void The_standard_check_value_matches() =>
+        Assert.Equal(0xE3069283u, Crc32C.Of(Encoding.ASCII.GetBytes("123456789")));
 
     [Fact]
     public void Incremental_checksums_match_the_whole()

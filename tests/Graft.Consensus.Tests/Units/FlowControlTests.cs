@@ -132,7 +132,12 @@ public sealed class FlowControlTests
         for (int round = 1; round <= CatchUp.RoundsMax; round++)
         {
             Assert.False(catchUp.IsTooSlow);
-            catchUp.Advance(new LogIndex((ulong)round), new LogIndex((ulong)round + 1), new Instant(0) + (T * round), T);
+            catchUp.Advance(
+                new LogIndex((ulong)round),
+                new LogIndex((ulong)round + 1),
+                new Instant(0) + (T * round),
+                T
+            );
         }
 
         Assert.True(catchUp.IsTooSlow);
@@ -154,7 +159,14 @@ public sealed class FlowControlTests
     private static long Sum(List<long> all, LogIndex start, LogIndex from, LogIndex to) =>
         to <= from ? 0 : all.Skip((int)(from - start)).Take((int)(to - from)).Sum();
 
-    private static void AssertFits(RecentSizes sizes, List<long> all, LogIndex start, LogIndex from, LogIndex to, long limit)
+    private static void AssertFits(
+        RecentSizes sizes,
+        List<long> all,
+        LogIndex start,
+        LogIndex from,
+        LogIndex to,
+        long limit
+    )
     {
         if (to <= from)
         {

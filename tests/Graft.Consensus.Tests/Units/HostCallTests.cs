@@ -6,7 +6,12 @@ namespace Graft.Consensus.Tests.Units;
 /// <summary>Tests valid, late and invalid calls from the host to the core.</summary>
 public sealed class HostCallTests
 {
-    private static readonly TimeSpan[] BeforeNow = [Timeout.InfiniteTimeSpan, TimeSpan.FromTicks(-1), TimeSpan.MinValue];
+    private static readonly TimeSpan[] BeforeNow =
+    [
+        Timeout.InfiniteTimeSpan,
+        TimeSpan.FromTicks(-1),
+        TimeSpan.MinValue,
+    ];
 
     [Fact] // Sequence numbers used to restart with each leadership, so a stale report looked current.
     public void A_report_of_an_earlier_leadership_is_not_taken_for_one_of_this()
@@ -37,7 +42,9 @@ public sealed class HostCallTests
         leader.Receive(Ack(Two, leader.Core, last: 1));
         Message order = leader.All(MessageKind.AppendEntries, Two)[^1];
 
-        Assert.Throws<ArgumentOutOfRangeException>(() => leader.Core.ReportSent(Two, order.Sequence, new LogIndex(last), bytes, leader.Now));
+        Assert.Throws<ArgumentOutOfRangeException>(() =>
+            leader.Core.ReportSent(Two, order.Sequence, new LogIndex(last), bytes, leader.Now)
+        );
 
         leader.Core.CheckInvariants();
         leader.Forget();
@@ -73,8 +80,14 @@ public sealed class HostCallTests
             LogIndex last = node.Core.Log.Last.Index;
 
             Assert.Equal("sizes", Assert.Throws<ArgumentException>(() => node.Core.Propose([], node.Now)).ParamName);
-            Assert.Equal("sizes", Assert.Throws<ArgumentOutOfRangeException>(() => node.Core.Propose([1, -1, 1], node.Now)).ParamName);
-            Assert.Equal("sizes", Assert.Throws<ArgumentOutOfRangeException>(() => node.Core.Propose([int.MinValue], node.Now)).ParamName);
+            Assert.Equal(
+                "sizes",
+                Assert.Throws<ArgumentOutOfRangeException>(() => node.Core.Propose([1, -1, 1], node.Now)).ParamName
+            );
+            Assert.Equal(
+                "sizes",
+                Assert.Throws<ArgumentOutOfRangeException>(() => node.Core.Propose([int.MinValue], node.Now)).ParamName
+            );
 
             Assert.Equal(last, node.Core.Log.Last.Index);
         }
@@ -87,7 +100,14 @@ public sealed class HostCallTests
     public void A_newly_bootstrapped_node_waits_an_election_timeout_before_campaigning()
     {
         var now = new Instant(0);
-        var options = new RaftOptions { Cluster = new ClusterId(1), Node = new NodeId(1), Incarnation = new Incarnation(1), Seed = 1, ElectionTimeout = T };
+        var options = new RaftOptions
+        {
+            Cluster = new ClusterId(1),
+            Node = new NodeId(1),
+            Incarnation = new Incarnation(1),
+            Seed = 1,
+            ElectionTimeout = T,
+        };
         var core = new RaftCore(options, RestoredState.Founding(Membership.Of(1, 2, 3)), now);
 
         Assert.False(core.Campaign(now));
@@ -100,13 +120,20 @@ public sealed class HostCallTests
     {
         SingleCore leader = Leader();
 
-        Assert.All(BeforeNow, wait => Assert.Throws<ArgumentOutOfRangeException>(
-            () => leader.Core.Read(new ReadId(1), ReadLevel.Linearizable, wait, leader.Now)));
-        Assert.All(BeforeNow, wait => Assert.Throws<ArgumentOutOfRangeException>(
-            () => leader.Core.TransferLeadership(Two, wait, leader.Now)));
+        Assert.All(BeforeNow, wait =>
+            Assert.Throws<ArgumentOutOfRangeException>(() =>
+                leader.Core.Read(new ReadId(1), ReadLevel.Linearizable, wait, leader.Now)
+            )
+        );
+        Assert.All(BeforeNow, wait =>
+            Assert.Throws<ArgumentOutOfRangeException>(() => leader.Core.TransferLeadership(Two, wait, leader.Now))
+        );
 
         leader.Take();
-        Assert.Equal((0, null), (leader.Core.Status(leader.Now).ReadsPending, leader.Core.Status(leader.Now).TransferTarget));
+        Assert.Equal(
+            (0, null),
+            (leader.Core.Status(leader.Now).ReadsPending, leader.Core.Status(leader.Now).TransferTarget)
+        );
         Assert.Empty(leader.Reads);
     }
 

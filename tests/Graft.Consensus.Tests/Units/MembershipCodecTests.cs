@@ -18,15 +18,15 @@ public sealed class MembershipCodecTests
     [Fact]
     public void The_encoding_matches_the_documentation()
     {
-        var membership = Membership.Of(
-        [
+        var membership = Membership.Of([
             new Member(new NodeId(0x0102), MemberRole.Voter, VotesInOutgoing: true),
             new Member(new NodeId(ulong.MaxValue), MemberRole.Joining, IsWitness: true),
         ]);
 
         Assert.Equal(
             "010200" + "0201000000000000" + "0001" + "FFFFFFFFFFFFFFFF" + "0202",
-            Convert.ToHexString(Encode(membership)));
+            Convert.ToHexString(Encode(membership))
+        );
     }
 
     [Fact]
@@ -34,11 +34,17 @@ public sealed class MembershipCodecTests
     {
         Membership recovered = Membership.Of(1, 2).In(Epoch.First.Next(0x0708));
 
-        Assert.Equal("020200" + "0807000002000000" + "01000000000000000000" + "02000000000000000000", Convert.ToHexString(Encode(recovered)));
+        Assert.Equal(
+            "020200" + "0807000002000000" + "01000000000000000000" + "02000000000000000000",
+            Convert.ToHexString(Encode(recovered))
+        );
         Assert.True(MembershipCodec.TryRead(Encode(recovered), out Membership read, out string error), error);
         Assert.Equal(recovered, read);
         Assert.NotEqual(Membership.Of(1, 2), recovered);
-        Assert.Equal(MembershipRefusal.None, recovered.TryChange(MembershipChange.None.Remove(new NodeId(2)), out Membership next));
+        Assert.Equal(
+            MembershipRefusal.None,
+            recovered.TryChange(MembershipChange.None.Remove(new NodeId(2)), out Membership next)
+        );
         Assert.Equal((recovered.Epoch, recovered.Epoch), (next.Epoch, next.LeaveJoint().Epoch));
     }
 

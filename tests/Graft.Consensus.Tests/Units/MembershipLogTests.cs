@@ -49,7 +49,11 @@ public sealed class MembershipLogTests
         Assert.Equal((Membership.Of(1), new LogIndex(1)), (log.Latest, log.LatestIndex));
     }
 
-    private static void Change(MembershipLog log, List<(LogIndex Index, Membership Membership)> model, SeededRandom random)
+    private static void Change(
+        MembershipLog log,
+        List<(LogIndex Index, Membership Membership)> model,
+        SeededRandom random
+    )
     {
         LogIndex floor = model[0].Index;
         LogIndex somewhere = floor + random.NextBelow(log.LatestIndex - floor + 3);
@@ -78,7 +82,11 @@ public sealed class MembershipLogTests
         }
     }
 
-    private static void AssertSameAt(LogIndex index, List<(LogIndex Index, Membership Membership)> model, MembershipLog log)
+    private static void AssertSameAt(
+        LogIndex index,
+        List<(LogIndex Index, Membership Membership)> model,
+        MembershipLog log
+    )
     {
         (LogIndex expectedAt, Membership expected) = model.Last(entry => entry.Index <= index);
         Assert.Same(expected, log.At(index, out LogIndex at));

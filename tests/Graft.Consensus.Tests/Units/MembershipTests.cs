@@ -48,7 +48,10 @@ public sealed class MembershipTests
     [Fact]
     public void A_new_member_starts_as_a_non_voter()
     {
-        Membership next = Changed(Membership.Of(1, 2, 3), MembershipChange.None.Add(Stranger).AddLearner(Learner).AddWitness(Witness));
+        Membership next = Changed(
+            Membership.Of(1, 2, 3),
+            MembershipChange.None.Add(Stranger).AddLearner(Learner).AddWitness(Witness)
+        );
 
         Assert.False(next.IsJoint);
         Assert.Equal(new Member(Stranger, MemberRole.Joining), next.Find(Stranger));
@@ -90,10 +93,18 @@ public sealed class MembershipTests
     [Fact] // thesis §4.3: any number at once
     public void All_voters_can_be_replaced_in_one_step()
     {
-        Membership members = With(
-            [.. Enumerable.Range(1, 6).Select(id => new Member(new NodeId((ulong)id), id <= 3 ? MemberRole.Voter : MemberRole.Learner))]);
-        MembershipChange change = MembershipChange.None
-            .Promote(new(4)).Promote(new(5)).Promote(new(6)).Remove(new(1)).Remove(new(2)).Demote(new(3));
+        Membership members = With([
+            .. Enumerable
+                .Range(1, 6)
+                .Select(id => new Member(new NodeId((ulong)id), id <= 3 ? MemberRole.Voter : MemberRole.Learner)),
+        ]);
+        MembershipChange change = MembershipChange
+            .None.Promote(new(4))
+            .Promote(new(5))
+            .Promote(new(6))
+            .Remove(new(1))
+            .Remove(new(2))
+            .Demote(new(3));
 
         Membership joint = Changed(members, change);
 
@@ -114,11 +125,20 @@ public sealed class MembershipTests
     [Fact]
     public void Some_member_that_stores_payloads_always_votes()
     {
-        Assert.Equal(MembershipRefusal.NoVoterLeft, Membership.Of(1).TryChange(MembershipChange.None.Remove(Voter), out _));
-        Assert.Equal(MembershipRefusal.NoVoterLeft, Membership.Of(1).TryChange(MembershipChange.None.Demote(Voter), out _));
+        Assert.Equal(
+            MembershipRefusal.NoVoterLeft,
+            Membership.Of(1).TryChange(MembershipChange.None.Remove(Voter), out _)
+        );
+        Assert.Equal(
+            MembershipRefusal.NoVoterLeft,
+            Membership.Of(1).TryChange(MembershipChange.None.Demote(Voter), out _)
+        );
 
-        Membership withWitness = With(
-            [new(new NodeId(1), MemberRole.Voter), new(new NodeId(2), MemberRole.Voter), new(Witness, MemberRole.Voter, IsWitness: true)]);
+        Membership withWitness = With([
+            new(new NodeId(1), MemberRole.Voter),
+            new(new NodeId(2), MemberRole.Voter),
+            new(Witness, MemberRole.Voter, IsWitness: true),
+        ]);
         MembershipChange both = MembershipChange.None.Remove(new NodeId(1)).Remove(new NodeId(2));
         Assert.Equal(MembershipRefusal.NoVoterLeft, withWitness.TryChange(both, out _));
     }
@@ -130,7 +150,8 @@ public sealed class MembershipTests
     public void The_number_of_members_is_limited(int voters, int more, MembershipRefusal expected)
     {
         Membership full = Membership.Of([.. Enumerable.Range(1, voters).Select(id => (ulong)id)]);
-        MembershipChange change = Enumerable.Range(5000, more)
+        MembershipChange change = Enumerable
+            .Range(5000, more)
             .Aggregate(MembershipChange.None.Remove(new NodeId(1)), (all, id) => all.AddLearner(new NodeId((ulong)id)));
 
         Assert.Equal(expected, full.TryChange(change, out Membership next));
@@ -147,7 +168,8 @@ public sealed class MembershipTests
     [InlineData(2, 2, MembershipRefusal.TooManyWitnesses)]
     public void Witnesses_alone_never_make_a_quorum(int full, int witnesses, MembershipRefusal refusal)
     {
-        IEnumerable<Member> voters = Enumerable.Range(1, full + witnesses)
+        IEnumerable<Member> voters = Enumerable
+            .Range(1, full + witnesses)
             .Select(id => new Member(new NodeId((ulong)id), MemberRole.Voter, IsWitness: id > full));
         Membership members = With([.. voters, new Member(Stranger, MemberRole.Joining, IsWitness: true)]);
 
@@ -157,9 +179,13 @@ public sealed class MembershipTests
     [Fact]
     public void Witnesses_do_not_become_a_quorum_when_others_go()
     {
-        Membership members = With(
-            [new(new NodeId(1), MemberRole.Voter), new(new NodeId(2), MemberRole.Voter), new(new NodeId(3), MemberRole.Voter),
-             new(new NodeId(4), MemberRole.Voter, IsWitness: true), new(new NodeId(5), MemberRole.Voter, IsWitness: true)]);
+        Membership members = With([
+            new(new NodeId(1), MemberRole.Voter),
+            new(new NodeId(2), MemberRole.Voter),
+            new(new NodeId(3), MemberRole.Voter),
+            new(new NodeId(4), MemberRole.Voter, IsWitness: true),
+            new(new NodeId(5), MemberRole.Voter, IsWitness: true),
+        ]);
 
         MembershipChange one = MembershipChange.None.Remove(new NodeId(3));
 
@@ -216,9 +242,15 @@ public sealed class MembershipTests
     }
 
     // Three voters, a learner, a joining member and a voting witness.
-    private static Membership Mixed() => With(
-        [new(Voter, MemberRole.Voter), new(new NodeId(2), MemberRole.Voter), new(new NodeId(3), MemberRole.Voter),
-         new(Learner, MemberRole.Learner), new(Joining, MemberRole.Joining), new(Witness, MemberRole.Voter, IsWitness: true)]);
+    private static Membership Mixed() =>
+        With([
+            new(Voter, MemberRole.Voter),
+            new(new NodeId(2), MemberRole.Voter),
+            new(new NodeId(3), MemberRole.Voter),
+            new(Learner, MemberRole.Learner),
+            new(Joining, MemberRole.Joining),
+            new(Witness, MemberRole.Voter, IsWitness: true),
+        ]);
 
     private static Membership With(Member[] members) => Membership.Of(members);
 
@@ -228,15 +260,16 @@ public sealed class MembershipTests
         return next;
     }
 
-    private static MembershipChange Edit(MembershipVerb verb, NodeId node) => verb switch
-    {
-        MembershipVerb.Add => MembershipChange.None.Add(node),
-        MembershipVerb.AddLearner => MembershipChange.None.AddLearner(node),
-        MembershipVerb.AddWitness => MembershipChange.None.AddWitness(node),
-        MembershipVerb.Promote => MembershipChange.None.Promote(node),
-        MembershipVerb.Demote => MembershipChange.None.Demote(node),
-        MembershipVerb.Remove => MembershipChange.None.Remove(node),
-    };
+    private static MembershipChange Edit(MembershipVerb verb, NodeId node) =>
+        verb switch
+        {
+            MembershipVerb.Add => MembershipChange.None.Add(node),
+            MembershipVerb.AddLearner => MembershipChange.None.AddLearner(node),
+            MembershipVerb.AddWitness => MembershipChange.None.AddWitness(node),
+            MembershipVerb.Promote => MembershipChange.None.Promote(node),
+            MembershipVerb.Demote => MembershipChange.None.Demote(node),
+            MembershipVerb.Remove => MembershipChange.None.Remove(node),
+        };
 
     private static NodeId[] Ids(params ulong[] ids) => [.. ids.Select(id => new NodeId(id))];
 }

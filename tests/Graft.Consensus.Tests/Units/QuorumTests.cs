@@ -79,7 +79,10 @@ public sealed class QuorumTests
             {
                 bool wonAlready = granted * 2 > voters;
                 bool winnable = (voters - refused) * 2 > voters;
-                QuorumOutcome expected = wonAlready ? QuorumOutcome.Won : winnable ? QuorumOutcome.Pending : QuorumOutcome.Lost;
+                QuorumOutcome expected =
+                    wonAlready ? QuorumOutcome.Won
+                    : winnable ? QuorumOutcome.Pending
+                    : QuorumOutcome.Lost;
 
                 Assert.Equal(expected, new MajorityQuorum(voters).Outcome(granted, refused));
             }
@@ -114,7 +117,11 @@ public sealed class QuorumTests
     [InlineData(QuorumOutcome.Pending, QuorumOutcome.Pending, QuorumOutcome.Pending)]
     [InlineData(QuorumOutcome.Pending, QuorumOutcome.Lost, QuorumOutcome.Lost)]
     [InlineData(QuorumOutcome.Lost, QuorumOutcome.Lost, QuorumOutcome.Lost)]
-    public void A_joint_vote_needs_both_halves_and_is_lost_with_either(QuorumOutcome one, QuorumOutcome other, QuorumOutcome both)
+    public void A_joint_vote_needs_both_halves_and_is_lost_with_either(
+        QuorumOutcome one,
+        QuorumOutcome other,
+        QuorumOutcome both
+    )
     {
         Assert.Equal(both, JointQuorum.Both(one, other));
         Assert.Equal(both, JointQuorum.Both(other, one));

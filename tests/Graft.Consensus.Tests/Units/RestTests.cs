@@ -101,7 +101,8 @@ public sealed class RestTests
         lab.Isolate(1);
 
         Assert.True(
-            lab.RunUntil(() => lab[2].Role == Role.Leader || lab[3].Role == Role.Leader, ScriptedCluster.T * 10));
+            lab.RunUntil(() => lab[2].Role == Role.Leader || lab[3].Role == Role.Leader, ScriptedCluster.T * 10)
+        );
         Assert.True(lab[1].Core.OnlyLeaderUntil <= Now(lab, 1));
     }
 
@@ -206,12 +207,13 @@ public sealed class RestTests
 
     private static Instant Now(ScriptedCluster lab, ulong id) => lab[id].Clock.Read(lab.Now);
 
-    private static RaftOptions Options(ulong id, Incarnation incarnation) => new()
-    {
-        Cluster = ScriptedCluster.Cluster,
-        Node = new NodeId(id),
-        Incarnation = incarnation,
-        Seed = id ^ ((ulong)incarnation.Value << 32),
-        RestAfter = After,
-    };
+    private static RaftOptions Options(ulong id, Incarnation incarnation) =>
+        new()
+        {
+            Cluster = ScriptedCluster.Cluster,
+            Node = new NodeId(id),
+            Incarnation = incarnation,
+            Seed = id ^ ((ulong)incarnation.Value << 32),
+            RestAfter = After,
+        };
 }

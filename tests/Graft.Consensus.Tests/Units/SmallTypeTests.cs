@@ -6,7 +6,12 @@ public sealed class SmallTypeTests
     [Fact] // thesis §3.6.1: without a total order, two nodes could reject each other forever
     public void Being_as_up_to_date_is_a_total_order()
     {
-        EntryId[] all = [.. from term in Enumerable.Range(0, 5) from index in Enumerable.Range(0, 5) select EntryId.Of((ulong)term, (ulong)index)];
+        EntryId[] all =
+        [
+            .. from term in Enumerable.Range(0, 5)
+            from index in Enumerable.Range(0, 5)
+            select EntryId.Of((ulong)term, (ulong)index),
+        ];
 
         foreach (EntryId a in all)
         {
@@ -14,7 +19,10 @@ public sealed class SmallTypeTests
             {
                 Assert.True(a.IsAtLeastAsUpToDateAs(b) || b.IsAtLeastAsUpToDateAs(a));
                 Assert.Equal(a == b, a.IsAtLeastAsUpToDateAs(b) && b.IsAtLeastAsUpToDateAs(a));
-                Assert.Equal((a.Term.Value, a.Index.Value).CompareTo((b.Term.Value, b.Index.Value)) >= 0, a.IsAtLeastAsUpToDateAs(b));
+                Assert.Equal(
+                    (a.Term.Value, a.Index.Value).CompareTo((b.Term.Value, b.Index.Value)) >= 0,
+                    a.IsAtLeastAsUpToDateAs(b)
+                );
                 foreach (EntryId c in all.Where(c => a.IsAtLeastAsUpToDateAs(b) && b.IsAtLeastAsUpToDateAs(c)))
                 {
                     Assert.True(a.IsAtLeastAsUpToDateAs(c));
@@ -59,8 +67,7 @@ public sealed class SmallTypeTests
     }
 
     [Fact]
-    public void Nothing_lies_before_index_zero() =>
-        Assert.Throws<OverflowException>(() => LogIndex.Zero.Previous);
+    public void Nothing_lies_before_index_zero() => Assert.Throws<OverflowException>(() => LogIndex.Zero.Previous);
 
     [Fact]
     public void The_distance_of_indexes_is_the_number_of_entries_between()
@@ -75,7 +82,9 @@ public sealed class SmallTypeTests
         var left = new LogIndex(4);
         var right = new LogIndex(2);
 
-        InvariantViolationException broken = Assert.Throws<InvariantViolationException>(() => Invariant.Check(left < right, left, right));
+        InvariantViolationException broken = Assert.Throws<InvariantViolationException>(() =>
+            Invariant.Check(left < right, left, right)
+        );
 
         Assert.Contains("left < right (left = 4, right = 2)", broken.Message, StringComparison.Ordinal);
     }

@@ -158,7 +158,8 @@ public sealed class TermRunsTests
 
         internal void Append(Term term, ulong count) => _terms.AddRange(Enumerable.Repeat(term, (int)count));
 
-        internal void TruncateAfter(LogIndex last) => _terms.RemoveRange((int)(last - Base.Index), _terms.Count - (int)(last - Base.Index));
+        internal void TruncateAfter(LogIndex last) =>
+            _terms.RemoveRange((int)(last - Base.Index), _terms.Count - (int)(last - Base.Index));
 
         internal void CompactTo(LogIndex index)
         {

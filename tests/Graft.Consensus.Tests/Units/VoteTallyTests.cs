@@ -21,8 +21,13 @@ public sealed class VoteTallyTests
     [InlineData(new ulong[] { 1 }, new ulong[] { 7, 8, 9 }, QuorumOutcome.Pending)]
     public void Only_voters_are_counted(ulong[] yes, ulong[] no, QuorumOutcome outcome)
     {
-        Membership members = With(
-            [Voter(1), Voter(2), Voter(3), new(new NodeId(8), MemberRole.Learner), new(new NodeId(9), MemberRole.Joining)]);
+        Membership members = With([
+            Voter(1),
+            Voter(2),
+            Voter(3),
+            new(new NodeId(8), MemberRole.Learner),
+            new(new NodeId(9), MemberRole.Joining),
+        ]);
 
         Assert.Equal(outcome, Tally(yes, no).Outcome(members));
     }
@@ -38,7 +43,8 @@ public sealed class VoteTallyTests
             int[] of = [answers % 3, answers / 3 % 3, answers / 9 % 3, answers / 27 % 3, answers / 81];
             VoteTally tally = Tally(
                 [.. Enumerable.Range(0, 5).Where(i => of[i] == 1).Select(i => (ulong)i + 1)],
-                [.. Enumerable.Range(0, 5).Where(i => of[i] == 2).Select(i => (ulong)i + 1)]);
+                [.. Enumerable.Range(0, 5).Where(i => of[i] == 2).Select(i => (ulong)i + 1)]
+            );
 
             QuorumOutcome oldHalf = Outcome(of[0], of[1], of[2]);
             QuorumOutcome newHalf = Outcome(of[0], of[3], of[4]);
@@ -54,10 +60,18 @@ public sealed class VoteTallyTests
     // The joint configuration from {1, 2, 3} to {1, 4, 5}.
     private static Membership Replacing()
     {
-        Membership withLearners = With(
-            [Voter(1), Voter(2), Voter(3), new(new NodeId(4), MemberRole.Learner), new(new NodeId(5), MemberRole.Learner)]);
-        MembershipChange change = MembershipChange.None
-            .Promote(new NodeId(4)).Promote(new NodeId(5)).Remove(new NodeId(2)).Remove(new NodeId(3));
+        Membership withLearners = With([
+            Voter(1),
+            Voter(2),
+            Voter(3),
+            new(new NodeId(4), MemberRole.Learner),
+            new(new NodeId(5), MemberRole.Learner),
+        ]);
+        MembershipChange change = MembershipChange
+            .None.Promote(new NodeId(4))
+            .Promote(new NodeId(5))
+            .Remove(new NodeId(2))
+            .Remove(new NodeId(3));
         Assert.Equal(MembershipRefusal.None, withLearners.TryChange(change, out Membership joint));
         return joint;
     }

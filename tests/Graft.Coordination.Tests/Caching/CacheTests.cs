@@ -15,137 +15,184 @@ public sealed class CacheTests
     private static readonly byte[] Value = [1, 2, 3];
 
     [Fact]
-    public void An_entry_expires_with_either_form_of_absolute_expiration() => Play(static async (cache, world, _) =>
-    {
-        await cache.SetAsync(
-            "at", Value, new DistributedCacheEntryOptions { AbsoluteExpiration = world.Time.GetUtcNow() + Second });
-        await cache.SetAsync("after", Value, new DistributedCacheEntryOptions
-        {
-            AbsoluteExpiration = world.Time.GetUtcNow() + (100 * Second), AbsoluteExpirationRelativeToNow = Second,
-        });
-        await cache.SetAsync("never", Value);
+    public void An_entry_expires_with_either_form_of_absolute_expiration() =>
+        Play(
+            static async (cache, world, _) =>
+            {
+                await cache.SetAsync(
+                    "at",
+                    Value,
+                    new DistributedCacheEntryOptions { AbsoluteExpiration = world.Time.GetUtcNow() + Second }
+                );
+                await cache.SetAsync(
+                    "after",
+                    Value,
+                    new DistributedCacheEntryOptions
+                    {
+                        AbsoluteExpiration = world.Time.GetUtcNow() + (100 * Second),
+                        AbsoluteExpirationRelativeToNow = Second,
+                    }
+                );
+                await cache.SetAsync("never", Value);
 
-        Assert.Equal([Value, Value, Value], await GetAsync(cache, "at", "after", "never"));
-        await world.DelayAsync(1.5 * Second);
-        Assert.Equal([null, null, Value], await GetAsync(cache, "at", "after", "never"));
-    });
+                Assert.Equal([Value, Value, Value], await GetAsync(cache, "at", "after", "never"));
+                await world.DelayAsync(1.5 * Second);
+                Assert.Equal([null, null, Value], await GetAsync(cache, "at", "after", "never"));
+            }
+        );
 
     [Fact]
-    public void An_absolute_expiration_in_the_past_is_refused() => Play(static async (cache, world, _) =>
-    {
-        DateTimeOffset past = world.Time.GetUtcNow() - Second;
+    public void An_absolute_expiration_in_the_past_is_refused() =>
+        Play(
+            static async (cache, world, _) =>
+            {
+                DateTimeOffset past = world.Time.GetUtcNow() - Second;
 
-        ArgumentOutOfRangeException refused = await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
-            () => cache.SetAsync("a", Value, new DistributedCacheEntryOptions { AbsoluteExpiration = past }));
+                ArgumentOutOfRangeException refused = await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() =>
+                    cache.SetAsync("a", Value, new DistributedCacheEntryOptions { AbsoluteExpiration = past })
+                );
 
-        Assert.Equal(nameof(DistributedCacheEntryOptions.AbsoluteExpiration), refused.ParamName);
-        Assert.Equal(past, refused.ActualValue);
-    });
+                Assert.Equal(nameof(DistributedCacheEntryOptions.AbsoluteExpiration), refused.ParamName);
+                Assert.Equal(past, refused.ActualValue);
+            }
+        );
 
     [Fact]
-    public void A_sliding_entry_expires_if_it_is_not_read() => Play(static async (cache, world, _) =>
-    {
-        await cache.SetAsync("a", Value, new DistributedCacheEntryOptions { SlidingExpiration = Second });
+    public void A_sliding_entry_expires_if_it_is_not_read() =>
+        Play(
+            static async (cache, world, _) =>
+            {
+                await cache.SetAsync("a", Value, new DistributedCacheEntryOptions { SlidingExpiration = Second });
 
-        Assert.Equal(Value, await cache.GetAsync("a"));
-        await world.DelayAsync(3.5 * Second);
-        Assert.Null(await cache.GetAsync("a"));
-    });
+                Assert.Equal(Value, await cache.GetAsync("a"));
+                await world.DelayAsync(3.5 * Second);
+                Assert.Null(await cache.GetAsync("a"));
+            }
+        );
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_read_or_refresh_resets_the_sliding_expiration(bool isRefreshed) => Play(async (cache, world, _) =>
-    {
-        await cache.SetAsync("a", Value, new DistributedCacheEntryOptions { SlidingExpiration = Second });
-        for (int i = 0; i < 9; i++)
-        {
-            await world.DelayAsync(0.9 * Second);
-            await (isRefreshed ? cache.RefreshAsync("a") : cache.GetAsync("a"));
-        }
+    public void A_read_or_refresh_resets_the_sliding_expiration(bool isRefreshed) =>
+        Play(
+            async (cache, world, _) =>
+            {
+                await cache.SetAsync("a", Value, new DistributedCacheEntryOptions { SlidingExpiration = Second });
+                for (int i = 0; i < 9; i++)
+                {
+                    await world.DelayAsync(0.9 * Second);
+                    await (isRefreshed ? cache.RefreshAsync("a") : cache.GetAsync("a"));
+                }
 
-        Assert.Equal(Value, await cache.GetAsync("a"));
-        await world.DelayAsync(1.3 * Second);
-        Assert.Null(await cache.GetAsync("a"));
-    });
+                Assert.Equal(Value, await cache.GetAsync("a"));
+                await world.DelayAsync(1.3 * Second);
+                Assert.Null(await cache.GetAsync("a"));
+            }
+        );
 
     /// <summary>Timers stop while a machine sleeps, so no log entry has expired the cache entry yet.</summary>
     [Fact]
-    public void An_entry_that_has_expired_while_the_machine_slept_is_gone() => NodeWorld.Play(static async world =>
-    {
-        var clock = new SkewedTime(world.World.Time, TimeSpan.Zero);
-        world.Clock = _ => clock;
-        world.Others = static (_, group) => GraftCoordination.MachineOf(group);
-        await world.StartAsync("a");
-        await using GraftCoordination coordination = GraftCoordination.Of(world.Nodes["a"], clock);
-        IDistributedCache cache = coordination.OpenCache();
-        await cache.SetAsync(
-            "a", Value, new DistributedCacheEntryOptions { AbsoluteExpirationRelativeToNow = 3600 * Second });
-
-        clock.Skew = TimeSpan.FromHours(3);
-
-        Assert.Null(await cache.GetAsync("a"));
-        await world.World.DelayAsync(1.5 * Second);
-        var store = new MapStore(coordination, "$cache/default", new MapLimits(1, 1, Evicts: true));
-        Assert.Equal(0, await store.CountAsync("", ReadConsistency.Linearizable, CancellationToken.None));
-    });
-
-    [Fact]
-    public void A_sliding_expiration_does_not_pass_the_absolute_one() => Play(static async (cache, world, _) =>
-    {
-        await cache.SetAsync("a", Value, new DistributedCacheEntryOptions
+    public void An_entry_that_has_expired_while_the_machine_slept_is_gone() =>
+        NodeWorld.Play(static async world =>
         {
-            SlidingExpiration = Second, AbsoluteExpirationRelativeToNow = 3 * Second,
+            var clock = new SkewedTime(world.World.Time, TimeSpan.Zero);
+            world.Clock = _ => clock;
+            world.Others = static (_, group) => GraftCoordination.MachineOf(group);
+            await world.StartAsync("a");
+            await using GraftCoordination coordination = GraftCoordination.Of(world.Nodes["a"], clock);
+            IDistributedCache cache = coordination.OpenCache();
+            await cache.SetAsync(
+                "a",
+                Value,
+                new DistributedCacheEntryOptions { AbsoluteExpirationRelativeToNow = 3600 * Second }
+            );
+
+            clock.Skew = TimeSpan.FromHours(3);
+
+            Assert.Null(await cache.GetAsync("a"));
+            await world.World.DelayAsync(1.5 * Second);
+            var store = new MapStore(coordination, "$cache/default", new MapLimits(1, 1, Evicts: true));
+            Assert.Equal(0, await store.CountAsync("", ReadConsistency.Linearizable, CancellationToken.None));
         });
-        for (int i = 0; i < 5; i++)
-        {
-            await world.DelayAsync(0.5 * Second);
-            Assert.Equal(Value, await cache.GetAsync("a"));
-        }
-
-        await world.DelayAsync(0.8 * Second);
-        Assert.Null(await cache.GetAsync("a"));
-    });
 
     [Fact]
-    public void Reads_of_sliding_entries_cost_few_writes() => Play(static async (cache, world, group) =>
-    {
-        for (int i = 0; i < 100; i++)
-        {
-            await cache.SetAsync($"{i}", Value, new DistributedCacheEntryOptions { SlidingExpiration = 1200 * Second });
-        }
+    public void A_sliding_expiration_does_not_pass_the_absolute_one() =>
+        Play(
+            static async (cache, world, _) =>
+            {
+                await cache.SetAsync(
+                    "a",
+                    Value,
+                    new DistributedCacheEntryOptions
+                    {
+                        SlidingExpiration = Second,
+                        AbsoluteExpirationRelativeToNow = 3 * Second,
+                    }
+                );
+                for (int i = 0; i < 5; i++)
+                {
+                    await world.DelayAsync(0.5 * Second);
+                    Assert.Equal(Value, await cache.GetAsync("a"));
+                }
 
-        int before = group.Writes;
-        for (int i = 0; i < 3600; i++)
-        {
-            await world.DelayAsync(Second);
-            Assert.NotNull(await cache.GetAsync($"{i % 100}"));
-        }
+                await world.DelayAsync(0.8 * Second);
+                Assert.Null(await cache.GetAsync("a"));
+            }
+        );
 
-        Assert.InRange(group.Writes - before, 3, 40);
-    });
+    [Fact]
+    public void Reads_of_sliding_entries_cost_few_writes() =>
+        Play(
+            static async (cache, world, group) =>
+            {
+                for (int i = 0; i < 100; i++)
+                {
+                    await cache.SetAsync(
+                        $"{i}",
+                        Value,
+                        new DistributedCacheEntryOptions { SlidingExpiration = 1200 * Second }
+                    );
+                }
+
+                int before = group.Writes;
+                for (int i = 0; i < 3600; i++)
+                {
+                    await world.DelayAsync(Second);
+                    Assert.NotNull(await cache.GetAsync($"{i % 100}"));
+                }
+
+                Assert.InRange(group.Writes - before, 3, 40);
+            }
+        );
 
     [Theory]
     [InlineData(1)]
     [InlineData(3 * MapRefresh.KeysMax)]
-    public void Failed_refreshes_are_retried_later(int count) => Play(async (cache, world, group) =>
-    {
-        string[] keys = [.. Enumerable.Range(0, count).Select(static i => $"{i}")];
-        foreach (string key in keys)
-        {
-            await cache.SetAsync(key, Value, new DistributedCacheEntryOptions { SlidingExpiration = 60 * Second });
-        }
+    public void Failed_refreshes_are_retried_later(int count) =>
+        Play(
+            async (cache, world, group) =>
+            {
+                string[] keys = [.. Enumerable.Range(0, count).Select(static i => $"{i}")];
+                foreach (string key in keys)
+                {
+                    await cache.SetAsync(
+                        key,
+                        Value,
+                        new DistributedCacheEntryOptions { SlidingExpiration = 60 * Second }
+                    );
+                }
 
-        await world.DelayAsync(30 * Second);
-        await GetAsync(cache, keys);
+                await world.DelayAsync(30 * Second);
+                await GetAsync(cache, keys);
 
-        group.IsAway = true;
-        await world.DelayAsync(25 * Second);
-        group.IsAway = false;
-        await world.DelayAsync(30 * Second);
+                group.IsAway = true;
+                await world.DelayAsync(25 * Second);
+                group.IsAway = false;
+                await world.DelayAsync(30 * Second);
 
-        Assert.All(await GetAsync(cache, keys), static value => Assert.NotNull(value));
-    });
+                Assert.All(await GetAsync(cache, keys), static value => Assert.NotNull(value));
+            }
+        );
 
     [Fact]
     public async Task Synchronous_calls_behave_like_asynchronous_ones()
@@ -185,7 +232,11 @@ public sealed class CacheTests
 
         // HybridCache returns a new value before writing it to the distributed cache, so wait for that write.
         await group.Caller.QueryAsync(
-            MapQueries.Count("$cache/default", ""), ReadConsistency.AtLeast(new LogIndex(1)), default, cancellation);
+            MapQueries.Count("$cache/default", ""),
+            ReadConsistency.AtLeast(new LogIndex(1)),
+            default,
+            cancellation
+        );
         string shared = await GetAsync(other, "by the other");
         await one.GetRequiredService<HybridCache>().RemoveByTagAsync("tags", cancellation);
         string anew = await GetAsync(one, "anew");
@@ -193,8 +244,14 @@ public sealed class CacheTests
         Assert.Equal(("by one", "by one", "anew"), (made, shared, anew));
 
         ValueTask<string> GetAsync(ServiceProvider program, string value) =>
-            program.GetRequiredService<HybridCache>().GetOrCreateAsync(
-                "key", _ => ValueTask.FromResult(value), tags: ["tags"], cancellationToken: cancellation);
+            program
+                .GetRequiredService<HybridCache>()
+                .GetOrCreateAsync(
+                    "key",
+                    _ => ValueTask.FromResult(value),
+                    tags: ["tags"],
+                    cancellationToken: cancellation
+                );
     }
 
     private static async Task<byte[]?[]> GetAsync(IDistributedCache cache, params string[] keys)
@@ -215,15 +272,17 @@ public sealed class CacheTests
         return services.BuildServiceProvider();
     }
 
-    private static void Play(Func<IDistributedCache, WorldContext, LonelyGroup, Task> story) => WorldContext.Run(
-        1,
-        async world =>
-        {
-            var group = new LonelyGroup(world.Time);
-            await story(group.Coordination().OpenCache(), world, group);
-        },
-        TimeSpan.FromHours(2),
-        clockMoves: true);
+    private static void Play(Func<IDistributedCache, WorldContext, LonelyGroup, Task> story) =>
+        WorldContext.Run(
+            1,
+            async world =>
+            {
+                var group = new LonelyGroup(world.Time);
+                await story(group.Coordination().OpenCache(), world, group);
+            },
+            TimeSpan.FromHours(2),
+            clockMoves: true
+        );
 
     // Fails the test if a continuation is posted to it, which would deadlock a blocked caller.
     internal sealed class Unmoved : SynchronizationContext

@@ -30,8 +30,11 @@ internal sealed class LateCaller(ICoordinationCaller caller, WorldContext world)
     }
 
     public ValueTask<QueryResult> QueryAsync(
-        ReadOnlyMemory<byte> query, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellation) =>
-        caller.QueryAsync(query, consistency, timeout, cancellation);
+        ReadOnlyMemory<byte> query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    ) => caller.QueryAsync(query, consistency, timeout, cancellation);
 
     private async Task DeliverAsync(ReadOnlyMemory<byte> command, TimeSpan after)
     {

@@ -19,41 +19,57 @@ public sealed class LockChaosTests
     [Fact]
     public void The_invariants_hold_in_a_long_random_run() => LongRun.Play(100, 0.4, Play);
 
-    private static void Play(ulong seed) => LockCluster.Play(
-        async town =>
-        {
-            var random = new SeededRandom(seed);
-            var ledger = new Ledger();
-            string[] hosts = ["p1", "p2", "p3", "p4"];
-            PausableContext[] processes = [.. hosts.Select(_ => new PausableContext(town.World.World))];
-            using var over = new CancellationTokenSource();
-            Task<int>[] workers =
-            [
-                .. hosts.Select((host, i) => processes[i].RunAsync(
-                    () => WorkAsync(
-                        town, town.From(host, Lease), ledger, new SeededRandom((seed * 10) + (ulong)i), over.Token))),
-            ];
-
-            for (int i = 0; i < 15; i++)
+    private static void Play(ulong seed) =>
+        LockCluster.Play(
+            async town =>
             {
-                await DisturbAsync(town, random, hosts, processes);
-                await town.WaitAsync(random.Next(0, 20) / 10.0);
-            }
+                var random = new SeededRandom(seed);
+                var ledger = new Ledger();
+                string[] hosts = ["p1", "p2", "p3", "p4"];
+                PausableContext[] processes = [.. hosts.Select(_ => new PausableContext(town.World.World))];
+                using var over = new CancellationTokenSource();
+                Task<int>[] workers =
+                [
+                    .. hosts.Select(
+                        (host, i) =>
+                            processes[i]
+                                .RunAsync(() =>
+                                    WorkAsync(
+                                        town,
+                                        town.From(host, Lease),
+                                        ledger,
+                                        new SeededRandom((seed * 10) + (ulong)i),
+                                        over.Token
+                                    )
+                                )
+                    ),
+                ];
 
-            Cancel(over);
-            int taken = 0;
-            foreach (Task<int> worker in workers)
-            {
-                taken += await worker;
-            }
+                for (int i = 0; i < 15; i++)
+                {
+                    await DisturbAsync(town, random, hosts, processes);
+                    await town.WaitAsync(random.Next(0, 20) / 10.0);
+                }
 
-            Assert.True(taken > 20, $"The lock was taken {taken} times.");
-            Assert.NotNull(await town.On("a").TryAcquireAsync("invoice", Lease * 2));
-        },
-        seed);
+                Cancel(over);
+                int taken = 0;
+                foreach (Task<int> worker in workers)
+                {
+                    taken += await worker;
+                }
+
+                Assert.True(taken > 20, $"The lock was taken {taken} times.");
+                Assert.NotNull(await town.On("a").TryAcquireAsync("invoice", Lease * 2));
+            },
+            seed
+        );
 
     private static async Task DisturbAsync(
-        LockCluster town, SeededRandom random, string[] hosts, PausableContext[] processes)
+        LockCluster town,
+        SeededRandom random,
+        string[] hosts,
+        PausableContext[] processes
+    )
     {
         int who = random.Next(0, hosts.Length - 1);
         double seconds = random.Next(1, 50) / 10.0;
@@ -95,7 +111,12 @@ public sealed class LockChaosTests
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
     private static async Task<int> WorkAsync(
-        LockCluster town, GraftLocks locks, Ledger ledger, SeededRandom random, CancellationToken over)
+        LockCluster town,
+        GraftLocks locks,
+        Ledger ledger,
+        SeededRandom random,
+        CancellationToken over
+    )
     {
         int taken = 0;
         while (!over.IsCancellationRequested)

@@ -22,26 +22,28 @@ internal sealed class LockCluster
     /// <summary>The name of the coordination group's leader.</summary>
     internal string Leader => World.Nodes.First(static node => node.Value.Group(CoordinationGroup.Id).IsLeader).Key;
 
-    internal static void Play(Func<LockCluster, Task> story, ulong seed = 1) => NodeWorld.Play(
-        async world =>
-        {
-            var town = new LockCluster(world);
-            await town.StartAsync("a");
-            await town.StartAsync("b", "a");
-            await town.StartAsync("c", "a");
-            foreach (GraftCoordination node in town._nodes.Values)
+    internal static void Play(Func<LockCluster, Task> story, ulong seed = 1) =>
+        NodeWorld.Play(
+            async world =>
             {
-                // Once each node has responded, all of them host the group.
-                await node.Caller.WriteAsync(CoordinationMachine.Tick, CancellationToken.None);
-            }
+                var town = new LockCluster(world);
+                await town.StartAsync("a");
+                await town.StartAsync("b", "a");
+                await town.StartAsync("c", "a");
+                foreach (GraftCoordination node in town._nodes.Values)
+                {
+                    // Once each node has responded, all of them host the group.
+                    await node.Caller.WriteAsync(CoordinationMachine.Tick, CancellationToken.None);
+                }
 
-            await story(town);
-            foreach (GraftCoordination program in town._programs)
-            {
-                await program.DisposeAsync();
-            }
-        },
-        seed);
+                await story(town);
+                foreach (GraftCoordination program in town._programs)
+                {
+                    await program.DisposeAsync();
+                }
+            },
+            seed
+        );
 
     /// <summary>Starts a node and its background work for the cluster's locks.</summary>
     internal async Task StartAsync(string name, params string[] join)
@@ -83,15 +85,19 @@ internal sealed class LockCluster
         }
     }
 
-    private static GraftLocks Use(GraftCoordination program, string holder, TimeSpan lease) => program.OpenLocks(
-        new GraftLockOptions { Holder = holder, Lease = lease == default ? TimeSpan.FromSeconds(10) : lease });
+    private static GraftLocks Use(GraftCoordination program, string holder, TimeSpan lease) =>
+        program.OpenLocks(
+            new GraftLockOptions { Holder = holder, Lease = lease == default ? TimeSpan.FromSeconds(10) : lease }
+        );
 
     private GraftCoordination Connect(string host)
     {
         var options = new ClientOptions { Seeds = [NodeWorld.At("a"), NodeWorld.At("b"), NodeWorld.At("c")] };
         var seams = new ClientSeams
         {
-            Network = World.Network.At(host), Time = World.World.Time, Seed = (ulong)host.Sum(static letter => letter),
+            Network = World.Network.At(host),
+            Time = World.World.Time,
+            Seed = (ulong)host.Sum(static letter => letter),
         };
         GraftCoordination program = GraftCoordination.Connect(options, seams);
         _programs.Add(program);

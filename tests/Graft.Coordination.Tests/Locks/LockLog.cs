@@ -21,31 +21,58 @@ internal sealed class LockLog
     }
 
     internal ulong Open(string name = "somebody") =>
-        Apply(new LockCommand { Operation = LockOperation.Open, Name = name, Lease = TimeSpan.FromSeconds(10) }).Owner;
+        Apply(
+            new LockCommand
+            {
+                Operation = LockOperation.Open,
+                Name = name,
+                Lease = TimeSpan.FromSeconds(10),
+            }
+        ).Owner;
 
     internal LockResponse Acquire(ulong owner, ulong ticket, string name, bool waits = true, int places = 0) =>
-        Apply(new LockCommand
-        {
-            Operation = LockOperation.Acquire, Owner = owner, Ticket = ticket, Waits = waits,
-            Key = new LockKey(IsSemaphore: places > 0, name), Places = Math.Max(1, places),
-        });
+        Apply(
+            new LockCommand
+            {
+                Operation = LockOperation.Acquire,
+                Owner = owner,
+                Ticket = ticket,
+                Waits = waits,
+                Key = new LockKey(IsSemaphore: places > 0, name),
+                Places = Math.Max(1, places),
+            }
+        );
 
     internal LockResponse Release(ulong owner, ulong ticket, bool isUnsettled = false, bool keepsHeld = false) =>
-        Apply(new LockCommand
-        {
-            Operation = LockOperation.Release, Owner = owner, Ticket = ticket, IsUnsettled = isUnsettled,
-            KeepsHeld = keepsHeld,
-        });
+        Apply(
+            new LockCommand
+            {
+                Operation = LockOperation.Release,
+                Owner = owner,
+                Ticket = ticket,
+                IsUnsettled = isUnsettled,
+                KeepsHeld = keepsHeld,
+            }
+        );
 
     internal LockResponse Say(LockOperation operation, ulong owner, ulong heard = 0) =>
-        Apply(new LockCommand { Operation = operation, Owner = owner, Heard = heard });
+        Apply(
+            new LockCommand
+            {
+                Operation = operation,
+                Owner = owner,
+                Heard = heard,
+            }
+        );
 
     /// <summary>Returns the tickets that an owner holds, in ascending order.</summary>
     internal ulong[] HeldBy(ulong owner) =>
-    [
-        .. LockQueries.ReadGrants(Ask(LockQueries.GrantsQuery(owner, 0)))
-            .Select(static grant => grant.Ticket).Order(),
-    ];
+        [
+            .. LockQueries
+                .ReadGrants(Ask(LockQueries.GrantsQuery(owner, 0)))
+                .Select(static grant => grant.Ticket)
+                .Order(),
+        ];
 
     internal List<LockInfo> List(string prefix = "") =>
         LockQueries.ReadList(Ask(LockQueries.ListQuery(prefix, null))).Locks;

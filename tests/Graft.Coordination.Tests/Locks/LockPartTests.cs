@@ -169,14 +169,22 @@ public sealed class LockPartTests
         _log.Acquire(a, 1, "invoice");
         byte[] whole = new LockCommand
         {
-            Operation = LockOperation.Acquire, Owner = a, Ticket = 2, Key = new LockKey(false, "invoice"), Places = 1,
-        }.Encode()[1..].ToArray();
+            Operation = LockOperation.Acquire,
+            Owner = a,
+            Ticket = 2,
+            Key = new LockKey(false, "invoice"),
+            Places = 1,
+        }
+            .Encode()[1..]
+            .ToArray();
         byte[] before = _log.Save();
 
         for (int length = 0; length < whole.Length; length++)
         {
             Assert.Equal(
-                LockOutcome.NotUnderstood, LockResponse.Read(_log.Apply(whole.AsSpan(0, length)).Span).Outcome);
+                LockOutcome.NotUnderstood,
+                LockResponse.Read(_log.Apply(whole.AsSpan(0, length)).Span).Outcome
+            );
         }
 
         Assert.Equal(LockOutcome.NotUnderstood, LockResponse.Read(_log.Apply([.. whole, 0]).Span).Outcome);

@@ -11,72 +11,79 @@ public sealed class DictionaryWorldTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void No_confirmed_change_is_lost_while_nodes_are_killed_and_watchers_end_at_the_last_state(
-        ulong seed) => NodeWorld.Play(
-        async world =>
-        {
-            world.Others = static (_, group) => GraftCoordination.MachineOf(group);
-            await world.StartThreeAsync();
-            await Member(world, "a").OpenDictionary<string, int>("counters").CountAsync();
-            using var over = new CancellationTokenSource();
-            int[] confirmed = new int[Keys];
-            int[] unknown = new int[Keys];
-            SortedDictionary<string, int> seen = new(StringComparer.Ordinal);
-            await using GraftCoordination watcher = Outside(world, "watcher");
-            Task watching = WatchAsync(watcher.OpenDictionary<string, int>("counters"), seen, over.Token);
-            List<GraftCoordination> programs = [.. Enumerable.Range(0, 3).Select(i => Outside(world, $"program{i}"))];
-            bool isOver = false;
-            Task[] counting = [.. programs.Select(async program =>
+    public void No_confirmed_change_is_lost_while_nodes_are_killed_and_watchers_end_at_the_last_state(ulong seed) =>
+        NodeWorld.Play(
+            async world =>
             {
-                IReplicatedDictionary<string, int> counters = program.OpenDictionary<string, int>("counters");
-                for (int i = 0; !isOver; i++)
+                world.Others = static (_, group) => GraftCoordination.MachineOf(group);
+                await world.StartThreeAsync();
+                await Member(world, "a").OpenDictionary<string, int>("counters").CountAsync();
+                using var over = new CancellationTokenSource();
+                int[] confirmed = new int[Keys];
+                int[] unknown = new int[Keys];
+                SortedDictionary<string, int> seen = new(StringComparer.Ordinal);
+                await using GraftCoordination watcher = Outside(world, "watcher");
+                Task watching = WatchAsync(watcher.OpenDictionary<string, int>("counters"), seen, over.Token);
+                List<GraftCoordination> programs =
+                [
+                    .. Enumerable.Range(0, 3).Select(i => Outside(world, $"program{i}")),
+                ];
+                bool isOver = false;
+                Task[] counting =
+                [
+                    .. programs.Select(async program =>
+                    {
+                        IReplicatedDictionary<string, int> counters = program.OpenDictionary<string, int>("counters");
+                        for (int i = 0; !isOver; i++)
+                        {
+                            try
+                            {
+                                await counters.UpdateAsync($"{i % Keys}", static count => count + 1);
+                                confirmed[i % Keys]++;
+                            }
+                            catch (UnknownOutcomeException)
+                            {
+                                unknown[i % Keys]++;
+                            }
+                            catch (GraftException)
+                            {
+                                // The write was not applied.
+                            }
+
+                            await world.World.DelayAsync(TimeSpan.FromMilliseconds(20));
+                        }
+                    }),
+                ];
+
+                foreach (string name in (string[])["a", "c", "b", "a"])
                 {
-                    try
-                    {
-                        await counters.UpdateAsync($"{i % Keys}", static count => count + 1);
-                        confirmed[i % Keys]++;
-                    }
-                    catch (UnknownOutcomeException)
-                    {
-                        unknown[i % Keys]++;
-                    }
-                    catch (GraftException)
-                    {
-                        // The write was not applied.
-                    }
-
-                    await world.World.DelayAsync(TimeSpan.FromMilliseconds(20));
+                    await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+                    world.Silence(name);
+                    await world.StopAsync(name);
+                    await world.World.DelayAsync(TimeSpan.FromSeconds(2));
+                    await world.StartAsync(name);
                 }
-            })];
 
-            foreach (string name in (string[])["a", "c", "b", "a"])
-            {
-                await world.World.DelayAsync(TimeSpan.FromSeconds(1));
-                world.Silence(name);
-                await world.StopAsync(name);
-                await world.World.DelayAsync(TimeSpan.FromSeconds(2));
-                await world.StartAsync(name);
-            }
+                isOver = true;
+                await Task.WhenAll(counting);
+                IReplicatedDictionary<string, int> left = programs[0].OpenDictionary<string, int>("counters");
+                for (int i = 0; i < Keys; i++)
+                {
+                    int count = (await left.GetAsync($"{i}"))!.Value;
+                    Assert.InRange(count, confirmed[i], confirmed[i] + unknown[i]);
+                    Assert.InRange(confirmed[i], 50, int.MaxValue);
+                    await world.World.UntilAsync(() => seen.GetValueOrDefault($"{i}") == count, "the watcher has it");
+                }
 
-            isOver = true;
-            await Task.WhenAll(counting);
-            IReplicatedDictionary<string, int> left = programs[0].OpenDictionary<string, int>("counters");
-            for (int i = 0; i < Keys; i++)
-            {
-                int count = (await left.GetAsync($"{i}"))!.Value;
-                Assert.InRange(count, confirmed[i], confirmed[i] + unknown[i]);
-                Assert.InRange(confirmed[i], 50, int.MaxValue);
-                await world.World.UntilAsync(() => seen.GetValueOrDefault($"{i}") == count, "the watcher has it");
-            }
-
-            Cancel(over);
-            await watching;
-            foreach (GraftCoordination program in programs)
-            {
-                await program.DisposeAsync();
-            }
-        },
-        seed);
+                Cancel(over);
+                await watching;
+                foreach (GraftCoordination program in programs)
+                {
+                    await program.DisposeAsync();
+                }
+            },
+            seed
+        );
 
     [Fact]
     public void An_external_watcher_sees_changes_rolled_back_by_quorum_loss_recovery() =>
@@ -110,39 +117,42 @@ public sealed class DictionaryWorldTests
         });
 
     [Fact]
-    public void A_local_read_asks_no_other_node() => NodeWorld.Play(async world =>
-    {
-        world.Others = static (_, group) => GraftCoordination.MachineOf(group);
-        await world.StartThreeAsync();
-        IReplicatedDictionary<string, int> stock =
-            Member(world, "b").OpenDictionary<string, int>("stock");
-        await stock.SetAsync("tea", 5);
-        Assert.Equal(5, (await stock.GetAsync("tea"))?.Value);
+    public void A_local_read_asks_no_other_node() =>
+        NodeWorld.Play(async world =>
+        {
+            world.Others = static (_, group) => GraftCoordination.MachineOf(group);
+            await world.StartThreeAsync();
+            IReplicatedDictionary<string, int> stock = Member(world, "b").OpenDictionary<string, int>("stock");
+            await stock.SetAsync("tea", 5);
+            Assert.Equal(5, (await stock.GetAsync("tea"))?.Value);
 
-        world.Silence("b");
+            world.Silence("b");
 
-        Assert.Equal(5, (await stock.GetAsync("tea", ReadConsistency.Local))?.Value);
-        await Assert.ThrowsAsync<ReadFailedException>(async () => await stock.GetAsync("tea"));
-    });
+            Assert.Equal(5, (await stock.GetAsync("tea", ReadConsistency.Local))?.Value);
+            await Assert.ThrowsAsync<ReadFailedException>(async () => await stock.GetAsync("tea"));
+        });
 
     [Fact]
-    public void An_entry_expires_on_all_nodes_without_further_writes() => NodeWorld.Play(async world =>
-    {
-        world.Others = static (_, group) => GraftCoordination.MachineOf(group);
-        await world.StartThreeAsync();
-        List<IReplicatedDictionary<string, int>> members =
-            [.. world.Nodes.Keys.Select(name => Member(world, name).OpenDictionary<string, int>("stock"))];
-        await members[0].SetAsync("tea", 5, TimeSpan.FromMinutes(2));
-
-        await world.World.DelayAsync(TimeSpan.FromMinutes(1.9));
-        Assert.Equal(5, (await members[1].GetAsync("tea"))?.Value);
-        await world.World.DelayAsync(TimeSpan.FromMinutes(0.2));
-
-        foreach (IReplicatedDictionary<string, int> member in members)
+    public void An_entry_expires_on_all_nodes_without_further_writes() =>
+        NodeWorld.Play(async world =>
         {
-            Assert.Null(await member.GetAsync("tea", ReadConsistency.Local));
-        }
-    });
+            world.Others = static (_, group) => GraftCoordination.MachineOf(group);
+            await world.StartThreeAsync();
+            List<IReplicatedDictionary<string, int>> members =
+            [
+                .. world.Nodes.Keys.Select(name => Member(world, name).OpenDictionary<string, int>("stock")),
+            ];
+            await members[0].SetAsync("tea", 5, TimeSpan.FromMinutes(2));
+
+            await world.World.DelayAsync(TimeSpan.FromMinutes(1.9));
+            Assert.Equal(5, (await members[1].GetAsync("tea"))?.Value);
+            await world.World.DelayAsync(TimeSpan.FromMinutes(0.2));
+
+            foreach (IReplicatedDictionary<string, int> member in members)
+            {
+                Assert.Null(await member.GetAsync("tea", ReadConsistency.Local));
+            }
+        });
 
     private static GraftCoordination Member(NodeWorld world, string name) =>
         GraftCoordination.Of(world.Nodes[name], world.World.Time);
@@ -151,12 +161,22 @@ public sealed class DictionaryWorldTests
     // simulation.
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
-    private static GraftCoordination Outside(NodeWorld world, string host) => GraftCoordination.Connect(
-        new ClientOptions { Seeds = [NodeWorld.At("a"), NodeWorld.At("b"), NodeWorld.At("c")] },
-        new ClientSeams { Network = world.Network.At(host), Time = world.World.Time, Seed = (ulong)host.Length });
+    private static GraftCoordination Outside(NodeWorld world, string host) =>
+        GraftCoordination.Connect(
+            new ClientOptions { Seeds = [NodeWorld.At("a"), NodeWorld.At("b"), NodeWorld.At("c")] },
+            new ClientSeams
+            {
+                Network = world.Network.At(host),
+                Time = world.World.Time,
+                Seed = (ulong)host.Length,
+            }
+        );
 
     private static async Task FollowAsync(
-        IReplicatedDictionary<string, int> stock, SortedDictionary<string, int> seen, CancellationToken over)
+        IReplicatedDictionary<string, int> stock,
+        SortedDictionary<string, int> seen,
+        CancellationToken over
+    )
     {
         try
         {
@@ -176,7 +196,10 @@ public sealed class DictionaryWorldTests
     }
 
     private static async Task WatchAsync(
-        IReplicatedDictionary<string, int> counters, SortedDictionary<string, int> seen, CancellationToken over)
+        IReplicatedDictionary<string, int> counters,
+        SortedDictionary<string, int> seen,
+        CancellationToken over
+    )
     {
         try
         {

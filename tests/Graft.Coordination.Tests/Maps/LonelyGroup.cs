@@ -45,7 +45,11 @@ internal sealed class LonelyGroup(TimeProvider time) : ICoordinationCaller
     }
 
     public async ValueTask<QueryResult> QueryAsync(
-        ReadOnlyMemory<byte> query, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellation)
+        ReadOnlyMemory<byte> query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         cancellation.ThrowIfCancellationRequested();
         if (IsJoining)

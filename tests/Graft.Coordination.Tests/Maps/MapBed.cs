@@ -71,7 +71,7 @@ internal sealed class MapBed
     internal List<string> List(string prefix = "", string after = "")
     {
         List<string> keys = [];
-        for (MapPage? page = null; page is null || page.HasMore;)
+        for (MapPage? page = null; page is null || page.HasMore; )
         {
             page = MapPage.Read(new QueryResult(default, default, Query(MapQueries.List("m", prefix, after))));
             keys.AddRange(page.Records.Select(static record => record.Key));

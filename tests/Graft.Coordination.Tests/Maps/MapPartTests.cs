@@ -21,7 +21,12 @@ public sealed class MapPartTests
         {
             string key = $"{(char)('a' + random.Next(4))}{random.Next(40)}";
             long version = model.GetValueOrDefault(key).Version;
-            long? expected = random.Next(3) switch { 0 => null, 1 => version, _ => random.Next(3) == 0 ? 1 : version };
+            long? expected = random.Next(3) switch
+            {
+                0 => null,
+                1 => version,
+                _ => random.Next(3) == 0 ? 1 : version,
+            };
             TimeSpan? after = random.Next(4) == 0 ? random.Next(1, 50) * Second : null;
             bool isRemoval = random.Next(4) == 0;
 
@@ -222,7 +227,8 @@ public sealed class MapPartTests
 
         Assert.Equal(
             [(MapChangeKind.Set, second), (MapChangeKind.Removed, second + 2)],
-            changes.News.Select(static news => (news.Kind, news.Version)));
+            changes.News.Select(static news => (news.Kind, news.Version))
+        );
         Assert.False(_bed.Changes(first).IsWhole);
         Assert.Equal(MapHistory.CountMax, _bed.Changes(second + 2).News.Count);
         _bed.RestartOther();

@@ -28,9 +28,14 @@ public sealed class SettingsTests
 
         await ChangeAsync(mail, () => host.StartAsync(cancellation));
         Mail read = mail.CurrentValue;
-        await ChangeAsync(mail, () => settings.SetAsync(
-            new Dictionary<string, string?> { ["MAIL:HOST"] = "second", ["Mail:Ports:Tls"] = "465" },
-            cancellation).AsTask());
+        await ChangeAsync(mail, () =>
+            settings
+                .SetAsync(
+                    new Dictionary<string, string?> { ["MAIL:HOST"] = "second", ["Mail:Ports:Tls"] = "465" },
+                    cancellation
+                )
+                .AsTask()
+        );
         Mail changed = mail.CurrentValue;
         await ChangeAsync(mail, () => settings.RemoveAsync("mail:host", cancellation).AsTask());
         Mail removed = mail.CurrentValue;
@@ -38,7 +43,8 @@ public sealed class SettingsTests
 
         Assert.Equal(
             "of the file, first, second, of the file",
-            string.Join(", ", atFirst, read.Host, changed.Host, removed.Host));
+            string.Join(", ", atFirst, read.Host, changed.Host, removed.Host)
+        );
         Assert.Equal(25, changed.Port);
         Assert.Equal(("Tls", 465), (changed.Ports.Single().Key, changed.Ports.Single().Value));
     }
@@ -70,17 +76,20 @@ public sealed class SettingsTests
         }
 
         nodes.IsAway = true;
-        RejectedException refused = Assert.Throws<RejectedException>(
-            () => new ConfigurationBuilder().Add(Source(isOptional: false)).Build());
+        RejectedException refused = Assert.Throws<RejectedException>(() =>
+            new ConfigurationBuilder().Add(Source(isOptional: false)).Build()
+        );
         Assert.Contains("Start its nodes first", refused.Message, StringComparison.Ordinal);
         using var without = (ConfigurationRoot)new ConfigurationBuilder().Add(Source(isOptional: true)).Build();
         Assert.Null(without["a"]);
 
-        ClientSettingsSource Source(bool isOptional) => new(
-            nodes.Coordination,
-            nodes.IsAway ? TimeSpan.FromMilliseconds(20) : TimeSpan.FromMinutes(1),
-            "n1:7000",
-            isOptional);
+        ClientSettingsSource Source(bool isOptional) =>
+            new(
+                nodes.Coordination,
+                nodes.IsAway ? TimeSpan.FromMilliseconds(20) : TimeSpan.FromMinutes(1),
+                "n1:7000",
+                isOptional
+            );
     }
 
     [Fact]
@@ -89,7 +98,11 @@ public sealed class SettingsTests
         var nodes = new LonelyGroup(TimeProvider.System);
         await nodes.Coordination().OpenSettings().SetAsync("a", "1", TestContext.Current.CancellationToken);
         var source = new ClientSettingsSource(
-            nodes.Coordination, TimeSpan.FromMinutes(1), "n1:7000", isOptional: false);
+            nodes.Coordination,
+            TimeSpan.FromMinutes(1),
+            "n1:7000",
+            isOptional: false
+        );
         SynchronizationContext? before = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(new CacheTests.Unmoved());
         try

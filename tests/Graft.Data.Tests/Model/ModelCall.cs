@@ -25,7 +25,10 @@ internal sealed record ModelCall(string Sql, ModelCallKind Kind, int Rows)
 
     /// <summary>Runs the command and returns its result as a string.</summary>
     internal async Task<string> RunAsync(
-        DbConnection connection, DbTransaction? transaction, CancellationToken cancellation)
+        DbConnection connection,
+        DbTransaction? transaction,
+        CancellationToken cancellation
+    )
     {
         await using DbCommand command = connection.CreateCommand();
         (command.CommandText, command.Transaction) = (Sql, transaction);
@@ -54,13 +57,13 @@ internal sealed record ModelCall(string Sql, ModelCallKind Kind, int Rows)
         {
             for (int row = 0; row < Rows && await reader.ReadAsync(cancellation); row++)
             {
-                text.Add(string.Join(
-                    '|', Enumerable.Range(0, reader.FieldCount).Select(at => Show(reader.GetValue(at)))));
+                text.Add(
+                    string.Join('|', Enumerable.Range(0, reader.FieldCount).Select(at => Show(reader.GetValue(at))))
+                );
             }
 
             text.Add(";");
-        }
-        while (await reader.NextResultAsync(cancellation));
+        } while (await reader.NextResultAsync(cancellation));
 
         return string.Join(' ', text);
     }

@@ -8,8 +8,7 @@ internal sealed class ModelCounter
     internal async Task CreateAsync(GraftDataSource source)
     {
         await using GraftConnection connection = await source.OpenConnectionAsync(CancellationToken.None);
-        await connection.SendAsync(
-            "CREATE TABLE counter(n); INSERT INTO counter VALUES (0)", CancellationToken.None);
+        await connection.SendAsync("CREATE TABLE counter(n); INSERT INTO counter VALUES (0)", CancellationToken.None);
     }
 
     /// <summary>Tries to increment the counter, and records whether the increment took effect.</summary>
@@ -23,7 +22,8 @@ internal sealed class ModelCounter
                     long before = (long)(await connection.FetchAsync("SELECT n FROM counter", cancellation))!;
                     await connection.SendAsync($"UPDATE counter SET n = {before + 1}", cancellation);
                 },
-                cancellation);
+                cancellation
+            );
             _raised++;
         }
         catch (OperationCanceledException)

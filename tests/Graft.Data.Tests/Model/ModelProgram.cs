@@ -31,8 +31,13 @@ internal sealed class ModelProgram
     private bool _knowsMemory;
 
     internal ModelProgram(
-        DataWorld world, GraftDataSource source, SeededRandom random, int number, ModelCounter counter,
-        ModelCounts counts)
+        DataWorld world,
+        GraftDataSource source,
+        SeededRandom random,
+        int number,
+        ModelCounter counter,
+        ModelCounts counts
+    )
     {
         (_world, _source, _random, _counter, _counts) = (world, source, random, counter, counts);
         _draws = new ModelDraws(random.Fork(), number);
@@ -106,9 +111,10 @@ internal sealed class ModelProgram
         }
     }
 
-    private CancellationTokenSource? DrawCancellation() => _random.Chance(200)
-        ? new CancellationTokenSource(TimeSpan.FromMilliseconds(_random.Next(0, 80)), _world.Nodes.World.Time)
-        : null;
+    private CancellationTokenSource? DrawCancellation() =>
+        _random.Chance(200)
+            ? new CancellationTokenSource(TimeSpan.FromMilliseconds(_random.Next(0, 80)), _world.Nodes.World.Time)
+            : null;
 
     private async Task OpenAsync()
     {
@@ -155,9 +161,7 @@ internal sealed class ModelProgram
     // Retries on transient errors, as any application would, until there is a result.
     private async Task RepeatAsync(ModelCall call)
     {
-        while (!await JudgeAsync(call, call.RunAsync(_graft, null, CancellationToken.None)))
-        {
-        }
+        while (!await JudgeAsync(call, call.RunAsync(_graft, null, CancellationToken.None))) { }
     }
 
     private async Task CallAsync(int count)
@@ -222,8 +226,8 @@ internal sealed class ModelProgram
             _knowsMemory = false;
             return false;
         }
-        catch (InvalidOperationException lost) when (
-            lost.Message.Contains("it knows of none", StringComparison.Ordinal))
+        catch (InvalidOperationException lost)
+            when (lost.Message.Contains("it knows of none", StringComparison.Ordinal))
         {
             // The node that ran the last transaction was lost.
             Note($"{call}\n    isn't known");
@@ -252,9 +256,10 @@ internal sealed class ModelProgram
     // On Graft a multi-statement command is atomic, so wrap it in a local transaction.
     private async Task<string> RunLocallyAsync(ModelCall call)
     {
-        await using SqliteTransaction? whole = _localTransaction is null && !call.IsBegin
-            ? (SqliteTransaction)await _local.BeginTransactionAsync(CancellationToken.None)
-            : null;
+        await using SqliteTransaction? whole =
+            _localTransaction is null && !call.IsBegin
+                ? (SqliteTransaction)await _local.BeginTransactionAsync(CancellationToken.None)
+                : null;
         try
         {
             string expected = await call.RunAsync(_local, whole ?? _localTransaction, CancellationToken.None);
@@ -280,22 +285,26 @@ internal sealed class ModelProgram
         Note(isCommit ? $"commit: {(isDone ? "done" : "void")}" : "roll back");
         if (!isDone && transaction.Connection is not null)
         {
-            await (_random.Chance(500)
-                ? transaction.RollbackAsync(CancellationToken.None)
-                : transaction.DisposeAsync().AsTask());
+            await (
+                _random.Chance(500)
+                    ? transaction.RollbackAsync(CancellationToken.None)
+                    : transaction.DisposeAsync().AsTask()
+            );
         }
 
         _counts.Commits += isDone ? 1 : 0;
-        await (isDone
-            ? _localTransaction!.CommitAsync(CancellationToken.None)
-            : _localTransaction!.RollbackAsync(CancellationToken.None));
+        await (
+            isDone
+                ? _localTransaction!.CommitAsync(CancellationToken.None)
+                : _localTransaction!.RollbackAsync(CancellationToken.None)
+        );
         _knowsMemory &= isDone || !_isInDoubt;
         (_transaction, _localTransaction, _isInDoubt) = (null, null, false);
     }
 
     private async Task<bool> CommitAsync(GraftTransaction transaction)
     {
-        for (bool wasUnknown = false; ;)
+        for (bool wasUnknown = false; ; )
         {
             try
             {
@@ -327,8 +336,8 @@ internal sealed class ModelProgram
     private static bool HasEnded(GraftSqlException failed) =>
         failed.Message.Contains("the transaction has ended", StringComparison.Ordinal);
 
-    private static string Short(string text) => text.Length <= 300 ? text
-        : $"{text[..150]} … {text[^100..]} ({text.Length}, {Hash(text)})";
+    private static string Short(string text) =>
+        text.Length <= 300 ? text : $"{text[..150]} … {text[^100..]} ({text.Length}, {Hash(text)})";
 
     private static int Hash(string text) =>
         Encoding.UTF8.GetBytes(text).Aggregate(17, static (sum, next) => unchecked((sum * 31) + next));

@@ -20,9 +20,12 @@ public sealed class ModelTests
     public void Random_calls_give_the_same_results_on_Graft_and_local_SQLite()
     {
         ulong first = ulong.Parse(
-            Environment.GetEnvironmentVariable("GRAFT_MODEL_SEED") ?? "1", CultureInfo.InvariantCulture);
-        var time = TimeSpan.FromMinutes(double.Parse(
-            Environment.GetEnvironmentVariable("GRAFT_MODEL_MINUTES") ?? "0", CultureInfo.InvariantCulture));
+            Environment.GetEnvironmentVariable("GRAFT_MODEL_SEED") ?? "1",
+            CultureInfo.InvariantCulture
+        );
+        var time = TimeSpan.FromMinutes(
+            double.Parse(Environment.GetEnvironmentVariable("GRAFT_MODEL_MINUTES") ?? "0", CultureInfo.InvariantCulture)
+        );
         long began = Stopwatch.GetTimestamp();
         var counts = new ModelCounts();
         for (ulong seed = first; seed < first + SeedsOfATest || Stopwatch.GetElapsedTime(began) < time; seed++)
@@ -52,8 +55,9 @@ public sealed class ModelTests
                     await counter.CreateAsync(source);
                     programs =
                     [
-                        .. Enumerable.Range(0, Programs).Select(
-                            number => new ModelProgram(world, source, random.Fork(), number, counter, counts)),
+                        .. Enumerable
+                            .Range(0, Programs)
+                            .Select(number => new ModelProgram(world, source, random.Fork(), number, counter, counts)),
                     ];
                     using var over = new CancellationTokenSource();
                     Task faults = new ModelFaults(world, random.Fork()).RunAsync(over.Token);
@@ -64,13 +68,16 @@ public sealed class ModelTests
                     await work;
                     await counter.CheckAsync(source);
                 },
-                seed);
+                seed
+            );
         }
         catch (Exception found)
         {
             string steps = string.Join("\n\n", programs.Select(static program => program.Story));
             throw new InvalidOperationException(
-                $"Seed {seed} (GRAFT_MODEL_SEED={seed} runs it again): {found.Message}\n{steps}", found);
+                $"Seed {seed} (GRAFT_MODEL_SEED={seed} runs it again): {found.Message}\n{steps}",
+                found
+            );
         }
 
         counts.Histories++;

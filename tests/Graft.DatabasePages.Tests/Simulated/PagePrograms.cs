@@ -21,28 +21,45 @@ internal sealed class PagePrograms
     /// <summary>The number of transactions acknowledged to applications.</summary>
     internal int Committed { get; private set; }
 
-    internal Subject Subject => new(Open, Draw, static random => Encoding.UTF8.GetBytes(Names[random.Next(0, 1)]))
-    {
-        Opening = [PageCommand.BeginRun],
-        Converse = RunAsync,
-        Validate = Judge,
-        CompareEvery = 8,
-        BearsDiskErrors = true,
-        HasGivenUp = static machine => ((PageStateMachine)machine).IsDiscarded,
-    };
+    internal Subject Subject =>
+        new(Open, Draw, static random => Encoding.UTF8.GetBytes(Names[random.Next(0, 1)]))
+        {
+            Opening = [PageCommand.BeginRun],
+            Converse = RunAsync,
+            Validate = Judge,
+            CompareEvery = 8,
+            BearsDiskErrors = true,
+            HasGivenUp = static machine => ((PageStateMachine)machine).IsDiscarded,
+        };
 
-    private static PageStateMachine Open(SimulatedMachineContext place) => new(
-        new PageOptions { Directory = "/", Disk = place.Disk, Inline = true, JournalBytesMax = 20_000 }, place.Time);
+    private static PageStateMachine Open(SimulatedMachineContext place) =>
+        new(
+            new PageOptions
+            {
+                Directory = "/",
+                Disk = place.Disk,
+                Inline = true,
+                JournalBytesMax = 20_000,
+            },
+            place.Time
+        );
 
     // Commands from other clients: new runs, and stale or invalid pages.
-    private static ReadOnlyMemory<byte> Draw(SeededRandom random) => random.Next(0, 19) switch
-    {
-        0 => PageCommand.BeginRun,
-        1 => new byte[] { 1, 7, (byte)random.Next(0, 255) },
-        _ => Transaction.Encode(
-            PageCommandKind.Commit, (ulong)random.Next(0, 400), Names[random.Next(0, 1)], 0, 0, 3,
-            [(3, Transaction.DrawPage(random))]),
-    };
+    private static ReadOnlyMemory<byte> Draw(SeededRandom random) =>
+        random.Next(0, 19) switch
+        {
+            0 => PageCommand.BeginRun,
+            1 => new byte[] { 1, 7, (byte)random.Next(0, 255) },
+            _ => Transaction.Encode(
+                PageCommandKind.Commit,
+                (ulong)random.Next(0, 400),
+                Names[random.Next(0, 1)],
+                0,
+                0,
+                3,
+                [(3, Transaction.DrawPage(random))]
+            ),
+        };
 
     private async Task RunAsync(MultiStepClient client)
     {
@@ -72,7 +89,11 @@ internal sealed class PagePrograms
     }
 
     private async Task WorkAsync(
-        MultiStepClient client, DialoguePageWriter writer, PageRun run, Dictionary<string, byte[]> files)
+        MultiStepClient client,
+        DialoguePageWriter writer,
+        PageRun run,
+        Dictionary<string, byte[]> files
+    )
     {
         SeededRandom random = client.Random;
         int last = random.Next(3, 25);
@@ -95,8 +116,10 @@ internal sealed class PagePrograms
             if (random.Chance(80))
             {
                 // The process exits in the middle of its transaction.
-                if (await commit.SendAsync(numbers, bytes, isLast: false) != PageOutcome.Done
-                    || (random.Chance(500) && await commit.DropAsync() != PageOutcome.Done))
+                if (
+                    await commit.SendAsync(numbers, bytes, isLast: false) != PageOutcome.Done
+                    || (random.Chance(500) && await commit.DropAsync() != PageOutcome.Done)
+                )
                 {
                     break;
                 }
@@ -127,7 +150,9 @@ internal sealed class PagePrograms
     }
 
     private string? Judge(
-        IReadOnlyList<(ReadOnlyMemory<byte> Command, ReadOnlyMemory<byte> Answer)> applied, Func<string, int?> placeOf)
+        IReadOnlyList<(ReadOnlyMemory<byte> Command, ReadOnlyMemory<byte> Answer)> applied,
+        Func<string, int?> placeOf
+    )
     {
         var told = new Dictionary<int, Told>();
         foreach (Told each in _told)

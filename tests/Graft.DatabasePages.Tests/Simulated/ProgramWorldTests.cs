@@ -21,7 +21,9 @@ public sealed class ProgramWorldTests
         {
             var programs = new ProgramSubject();
             NodeSeedReport report = NodeWorld.Run(
-                seed, new NodeRunSettings { Seconds = 3, Subject = programs.Subject });
+                seed,
+                new NodeRunSettings { Seconds = 3, Subject = programs.Subject }
+            );
             Assert.True(report.Failure is null, $"seed {seed}\n{report.Options}\n{report.Failure}\n{report.Where}");
             started += programs.Started;
             confirmed += programs.Confirmed;

@@ -22,7 +22,8 @@ internal static class AnyMachine
         };
         return new HttpClient(network)
         {
-            BaseAddress = new Uri("http://127.0.0.1/"), Timeout = TimeSpan.FromSeconds(30),
+            BaseAddress = new Uri("http://127.0.0.1/"),
+            Timeout = TimeSpan.FromSeconds(30),
         };
     }
 

@@ -18,8 +18,7 @@ public sealed class ApplicationTests
         """;
 
     [Fact]
-    public Task MediaWiki_keeps_acknowledged_writes_when_its_machine_dies() =>
-        AssertNothingLostAsync(new MediaWiki());
+    public Task MediaWiki_keeps_acknowledged_writes_when_its_machine_dies() => AssertNothingLostAsync(new MediaWiki());
 
     [Fact]
     public Task Gitea_keeps_acknowledged_writes_on_failover() => AssertOtherAsync(new Gitea());
@@ -58,8 +57,10 @@ public sealed class ApplicationTests
             await users.StopAsync();
             string found = await application.ListAsync(browser, bound.Token);
             Assert.DoesNotContain(users.Confirmed, name => !found.Contains(name, StringComparison.Ordinal));
-            (_, string checks) =
-                await machines.ExecuteAsync(["python3", "-c", Check, .. application.Databases], bound.Token);
+            (_, string checks) = await machines.ExecuteAsync(
+                ["python3", "-c", Check, .. application.Databases],
+                bound.Token
+            );
             Assert.Equal(application.Databases.Select(static _ => "ok"), checks.TrimEnd().Split('\n'));
         }
         catch

@@ -20,8 +20,9 @@ public sealed class DatabaseFileTests : IAsyncDisposable
 
     private readonly string _root = Directory.CreateTempSubdirectory("graft-database-files-").FullName;
     private readonly Dictionary<int, ProgramMachine> _machines = [];
-    private readonly CancellationTokenSource _bound =
-        CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+    private readonly CancellationTokenSource _bound = CancellationTokenSource.CreateLinkedTokenSource(
+        TestContext.Current.CancellationToken
+    );
 
     private string[] _nodes = [];
 
@@ -101,7 +102,8 @@ public sealed class DatabaseFileTests : IAsyncDisposable
     {
         Assert.SkipUnless(
             OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture == Architecture.X64,
-            "graft run needs Linux on x64.");
+            "graft run needs Linux on x64."
+        );
         _bound.CancelAfter(TimeSpan.FromMinutes(5));
         _nodes = [.. Enumerable.Range(0, machines).Select(static _ => $"{PageSession.FindPort()}")];
     }
@@ -121,16 +123,29 @@ public sealed class DatabaseFileTests : IAsyncDisposable
         _machines[machine] = new ProgramMachine(
             FolderOf(machine),
             [
-                "run", _nodes[machine], "-c", string.Join(',', _nodes), "--data", "data",
-                .. databases.SelectMany(static file => (string[])["--database", file]), "--", "sleep", "600",
-            ]);
+                "run",
+                _nodes[machine],
+                "-c",
+                string.Join(',', _nodes),
+                "--data",
+                "data",
+                .. databases.SelectMany(static file => (string[])["--database", file]),
+                "--",
+                "sleep",
+                "600",
+            ]
+        );
         _machines[machine].Start();
     }
 
     private async Task<string> TypeAsync(params string[] words)
     {
         GraftCommand ended = await GraftCommand.RunAsync(
-            "", [.. words, "-c", string.Join(',', _nodes)], _bound.Token, _root);
+            "",
+            [.. words, "-c", string.Join(',', _nodes)],
+            _bound.Token,
+            _root
+        );
 
         // Long lines are wrapped.
         return string.Join(' ', ended.Out.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries));
@@ -142,7 +157,11 @@ public sealed class DatabaseFileTests : IAsyncDisposable
         for (int machine = 0; ; machine = (machine + 1) % _nodes.Length)
         {
             GraftCommand ended = await GraftCommand.RunAsync(
-                "", ["exec", "--data", "data", "--", "python3", "-c", Sql, file, sql], _bound.Token, FolderOf(machine));
+                "",
+                ["exec", "--data", "data", "--", "python3", "-c", Sql, file, sql],
+                _bound.Token,
+                FolderOf(machine)
+            );
             Assert.DoesNotContain("no such table", ended.Error, StringComparison.Ordinal);
             if (ended.Out.Length > 0)
             {
@@ -153,12 +172,14 @@ public sealed class DatabaseFileTests : IAsyncDisposable
 
     private async Task<string> RunWithoutGraftAsync(int machine, string file, string sql)
     {
-        using Process python = Process.Start(new ProcessStartInfo("python3", ["-c", Sql, file, sql])
-        {
-            WorkingDirectory = FolderOf(machine),
-            RedirectStandardOutput = true,
-            UseShellExecute = false,
-        })!;
+        using Process python = Process.Start(
+            new ProcessStartInfo("python3", ["-c", Sql, file, sql])
+            {
+                WorkingDirectory = FolderOf(machine),
+                RedirectStandardOutput = true,
+                UseShellExecute = false,
+            }
+        )!;
         string output = await python.StandardOutput.ReadToEndAsync(_bound.Token);
         await python.WaitForExitAsync(_bound.Token);
         Assert.Equal(0, python.ExitCode);

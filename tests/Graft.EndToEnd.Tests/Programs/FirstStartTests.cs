@@ -17,9 +17,13 @@ public sealed class FirstStartTests
         string all = string.Join(',', nodes);
         ProgramMachine[] machines =
         [
-            .. nodes.Select((node, at) => new ProgramMachine(
-                Directory.CreateDirectory(Path.Join(root, $"machine{at}")).FullName,
-                ["run", node, "-c", all, "--data", "data", "--database", "a.db", "--", "sleep", "600"])),
+            .. nodes.Select(
+                (node, at) =>
+                    new ProgramMachine(
+                        Directory.CreateDirectory(Path.Join(root, $"machine{at}")).FullName,
+                        ["run", node, "-c", all, "--data", "data", "--database", "a.db", "--", "sleep", "600"]
+                    )
+            ),
         ];
 
         try
@@ -31,7 +35,9 @@ public sealed class FirstStartTests
                 await Task.Delay(50, bound.Token);
             }
 
-            string members = first.Said.Split(Started)[0].Split('\n')
+            string members = first
+                .Said.Split(Started)[0]
+                .Split('\n')
                 .Last(static line => line.Contains("the members of g2 are", StringComparison.Ordinal));
             Assert.All(nodes, node => Assert.Contains($"{node}:voter", members, StringComparison.Ordinal));
         }

@@ -58,32 +58,51 @@ internal sealed class Gitea : IApplication
     {
         string shared = Path.GetFullPath(Path.Join(directory, "..", "repositories"));
         File.WriteAllText(
-            Path.Join(directory, "app.ini"), Settings.Replace("SHARED", shared, StringComparison.Ordinal));
+            Path.Join(directory, "app.ini"),
+            Settings.Replace("SHARED", shared, StringComparison.Ordinal)
+        );
     }
 
     // Gitea needs Git on the PATH.
     public string[] Command(int port) =>
-    [
-        "sh", "-c", """PATH="$1:$PATH" exec gitea web --config "$PWD/app.ini" --work-path "$PWD" --port "$2" """,
-        "sh", _programs, $"{port}",
-    ];
+        [
+            "sh",
+            "-c",
+            """PATH="$1:$PATH" exec gitea web --config "$PWD/app.ini" --work-path "$PWD" --port "$2" """,
+            "sh",
+            _programs,
+            $"{port}",
+        ];
 
     /// <summary>Registers the first user and creates a private repository.</summary>
     public async Task LogInAsync(HttpClient browser, CancellationToken cancellation)
     {
         await ReadTokenAsync(browser, "user/sign_up", cancellation);
         (string, string)[] account =
-            [("user_name", "ann"), ("email", "ann@example.org"), ("password", Password), ("retype", Password)];
+        [
+            ("user_name", "ann"),
+            ("email", "ann@example.org"),
+            ("password", Password),
+            ("retype", Password),
+        ];
         await PostAsync(browser, "user/sign_up", account, cancellation);
         await ReadTokenAsync(browser, "repo/create", cancellation);
         await PostAsync(
-            browser, "repo/create", [("uid", "1"), ("repo_name", "notes"), ("private", "on")], cancellation);
+            browser,
+            "repo/create",
+            [("uid", "1"), ("repo_name", "notes"), ("private", "on")],
+            cancellation
+        );
     }
 
     public async Task AddAsync(HttpClient browser, string name, CancellationToken cancellation)
     {
         string said = await PostAsync(
-            browser, $"{Issues}/new", [("title", name), ("content", $"About {name}.")], cancellation);
+            browser,
+            $"{Issues}/new",
+            [("title", name), ("content", $"About {name}.")],
+            cancellation
+        );
         Assert.StartsWith($$"""{"redirect":"/{{Issues}}/""", said, StringComparison.Ordinal);
     }
 
@@ -98,12 +117,16 @@ internal sealed class Gitea : IApplication
     }
 
     private async Task<string> PostAsync(
-        HttpClient browser, string page, (string Name, string Value)[] fields, CancellationToken cancellation)
+        HttpClient browser,
+        string page,
+        (string Name, string Value)[] fields,
+        CancellationToken cancellation
+    )
     {
         using var form = new FormUrlEncodedContent(
-            fields.Append(("_csrf", _token)).Select(static field => KeyValuePair.Create(field.Item1, field.Item2)));
-        using HttpResponseMessage answer =
-            await browser.PostAsync(new Uri(page, UriKind.Relative), form, cancellation);
+            fields.Append(("_csrf", _token)).Select(static field => KeyValuePair.Create(field.Item1, field.Item2))
+        );
+        using HttpResponseMessage answer = await browser.PostAsync(new Uri(page, UriKind.Relative), form, cancellation);
         return await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancellation);
     }
 }

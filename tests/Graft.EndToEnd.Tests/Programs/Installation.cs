@@ -13,8 +13,10 @@ internal sealed class Installation(CancellationToken cancellation)
     /// <remarks>On other systems, the program on the <c>PATH</c> is assumed to be complete.</remarks>
     internal async Task InstallAsync(string program, params string[] packages)
     {
-        if (Prerequisite.IsOnPath(program)
-            && (!Prerequisite.IsOnPath("dpkg") || await TryAsync("", "dpkg", ["--status", .. packages]) is null))
+        if (
+            Prerequisite.IsOnPath(program)
+            && (!Prerequisite.IsOnPath("dpkg") || await TryAsync("", "dpkg", ["--status", .. packages]) is null)
+        )
         {
             return;
         }
@@ -22,7 +24,8 @@ internal sealed class Installation(CancellationToken cancellation)
         string wanted = string.Join(' ', packages);
         Prerequisite.Require(
             TestTier.IsAll && Environment.IsPrivilegedProcess && Prerequisite.IsOnPath("apt-get"),
-            $"This test requires {program}. Install it with: apt-get install {wanted}");
+            $"This test requires {program}. Install it with: apt-get install {wanted}"
+        );
         await Console.Error.WriteLineAsync($"Installing with apt-get: {wanted}");
         string[] install = ["install", "-y", "-qq", "--no-install-recommends", .. packages];
         if (await TryAsync("", "apt-get", install) is not null)
@@ -35,25 +38,36 @@ internal sealed class Installation(CancellationToken cancellation)
 
     /// <summary>Extracts Debian packages into a folder without starting their services.</summary>
     internal Task<string> UnpackAsync(string name, params string[] packages) => MakeAsync(name, async folder =>
-    {
-        Prerequisite.RequireProgram("apt-get");
-        string? error = await TryAsync(folder, "apt-get", ["download", "-qq", .. packages]);
-        Prerequisite.Require(error is null, $"Could not download {name} with apt-get: {error}");
-        foreach (string package in Directory.GetFiles(folder, "*.deb"))
         {
-            await RunAsync(folder, "dpkg", "-x", package, folder);
-        }
-    });
+            Prerequisite.RequireProgram("apt-get");
+            string? error = await TryAsync(folder, "apt-get", ["download", "-qq", .. packages]);
+            Prerequisite.Require(error is null, $"Could not download {name} with apt-get: {error}");
+            foreach (string package in Directory.GetFiles(folder, "*.deb"))
+            {
+                await RunAsync(folder, "dpkg", "-x", package, folder);
+            }
+        });
 
     /// <summary>Installs conda-forge packages into a folder, then runs <paramref name="more"/>.</summary>
-    internal Task<string> CreateAsync(
-        string name, string[] packages, Func<string, Task>? more = null) => MakeAsync(name, async folder =>
-    {
-        Prerequisite.RequireProgram("micromamba");
-        string[] create = ["create", "-y", "-q", "-p", folder, "-c", "conda-forge", "--override-channels", .. packages];
-        await RunAsync(folder, "micromamba", create);
-        await (more?.Invoke(folder) ?? Task.CompletedTask);
-    });
+    internal Task<string> CreateAsync(string name, string[] packages, Func<string, Task>? more = null) =>
+        MakeAsync(name, async folder =>
+        {
+            Prerequisite.RequireProgram("micromamba");
+            string[] create =
+            [
+                "create",
+                "-y",
+                "-q",
+                "-p",
+                folder,
+                "-c",
+                "conda-forge",
+                "--override-channels",
+                .. packages,
+            ];
+            await RunAsync(folder, "micromamba", create);
+            await (more?.Invoke(folder) ?? Task.CompletedTask);
+        });
 
     /// <summary>Runs a command that has to succeed.</summary>
     internal async Task RunAsync(string directory, string program, params string[] arguments)

@@ -46,8 +46,7 @@ internal sealed class MediaWiki : IApplication
 
     private string _program = "";
 
-    public string[] Databases =>
-        ["wiki.sqlite", "wikicache.sqlite", "wiki_jobqueue.sqlite", "wiki_l10n_cache.sqlite"];
+    public string[] Databases => ["wiki.sqlite", "wikicache.sqlite", "wiki_jobqueue.sqlite", "wiki_l10n_cache.sqlite"];
 
     public async Task InstallAsync(Installation installation)
     {
@@ -68,7 +67,11 @@ internal sealed class MediaWiki : IApplication
     {
         string token = await ReadTokenAsync(browser, "login", cancellation);
         await AskAsync(
-            browser, "action=login", [("lgname", "Admin"), ("lgpassword", Password), ("lgtoken", token)], cancellation);
+            browser,
+            "action=login",
+            [("lgname", "Admin"), ("lgpassword", Password), ("lgtoken", token)],
+            cancellation
+        );
 
         // Fetch the CSRF token now. Concurrent first requests could get different tokens, and the session keeps only
         // one.
@@ -79,15 +82,22 @@ internal sealed class MediaWiki : IApplication
     {
         string token = await ReadTokenAsync(browser, "csrf", cancellation);
         JsonElement answer = await AskAsync(
-            browser, "action=edit&assert=user",
-            [("title", name), ("text", $"About {name}."), ("createonly", "1"), ("token", token)], cancellation);
+            browser,
+            "action=edit&assert=user",
+            [("title", name), ("text", $"About {name}."), ("createonly", "1"), ("token", token)],
+            cancellation
+        );
         Assert.Equal("Success", answer.GetProperty("edit").GetProperty("result").GetString());
     }
 
     public async Task<string> ListAsync(HttpClient browser, CancellationToken cancellation)
     {
         JsonElement answer = await AskAsync(
-            browser, "action=query&assert=user&list=allpages&aplimit=5000", [], cancellation);
+            browser,
+            "action=query&assert=user&list=allpages&aplimit=5000",
+            [],
+            cancellation
+        );
         return answer.GetRawText();
     }
 
@@ -98,12 +108,20 @@ internal sealed class MediaWiki : IApplication
     }
 
     private static async Task<JsonElement> AskAsync(
-        HttpClient browser, string question, (string Name, string Value)[] fields, CancellationToken cancellation)
+        HttpClient browser,
+        string question,
+        (string Name, string Value)[] fields,
+        CancellationToken cancellation
+    )
     {
         using var form = new FormUrlEncodedContent(
-            fields.Select(static field => KeyValuePair.Create(field.Name, field.Value)));
+            fields.Select(static field => KeyValuePair.Create(field.Name, field.Value))
+        );
         using HttpResponseMessage answer = await browser.PostAsync(
-            new Uri($"api.php?format=json&{question}", UriKind.Relative), form, cancellation);
+            new Uri($"api.php?format=json&{question}", UriKind.Relative),
+            form,
+            cancellation
+        );
         string said = await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancellation);
 
         // Errors also have status 200, and so does a response that is truncated when the application dies.

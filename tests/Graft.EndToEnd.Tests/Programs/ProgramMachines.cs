@@ -14,13 +14,25 @@ internal sealed class ProgramMachines : IAsyncDisposable
         int programPort = PageSession.FindPort().Port;
         _all =
         [
-            .. Ports.Select((port, at) => new ProgramMachine(
-                Directory.CreateDirectory(Path.Join(_root, $"machine{at}")).FullName,
-                [
-                    "run", nodes[at], "-c", string.Join(',', nodes), "--data", "data",
-                    .. application.Databases.SelectMany(static file => (string[])["--database", file]),
-                    "--listen", $"127.0.0.1:{port}={programPort}", "--", .. application.Command(programPort),
-                ])),
+            .. Ports.Select(
+                (port, at) =>
+                    new ProgramMachine(
+                        Directory.CreateDirectory(Path.Join(_root, $"machine{at}")).FullName,
+                        [
+                            "run",
+                            nodes[at],
+                            "-c",
+                            string.Join(',', nodes),
+                            "--data",
+                            "data",
+                            .. application.Databases.SelectMany(static file => (string[])["--database", file]),
+                            "--listen",
+                            $"127.0.0.1:{port}={programPort}",
+                            "--",
+                            .. application.Command(programPort),
+                        ]
+                    )
+            ),
         ];
         foreach (ProgramMachine machine in _all)
         {
@@ -62,7 +74,9 @@ internal sealed class ProgramMachines : IAsyncDisposable
 
     /// <summary>Runs a command on the machine that runs the application. The command must print some output.</summary>
     internal async Task<(ProgramMachine Machine, string Output)> ExecuteAsync(
-        string[] command, CancellationToken cancellation)
+        string[] command,
+        CancellationToken cancellation
+    )
     {
         const int Unreachable = 3;
         for (int at = 0; ; at = (at + 1) % Count)
@@ -70,7 +84,11 @@ internal sealed class ProgramMachines : IAsyncDisposable
             // On other machines, graft exec only reports that it did nothing. A machine that just started may be
             // unreachable.
             GraftCommand ended = await GraftCommand.RunAsync(
-                "", ["exec", "--data", "data", "--", .. command], cancellation, _all[at].Directory);
+                "",
+                ["exec", "--data", "data", "--", .. command],
+                cancellation,
+                _all[at].Directory
+            );
             Assert.True(ended.Code is 0 or Unreachable, $"{ended.Out}{ended.Error}");
             if (ended.Out.Length > 0)
             {

@@ -28,19 +28,36 @@ public sealed class ReleasedRunTests
     {
         Assert.SkipUnless(
             OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture == Architecture.X64,
-            "graft run needs Linux on x64.");
+            "graft run needs Linux on x64."
+        );
         Prerequisite.RequireProgram("python3");
         await using var directory = new GraftNodes();
         await ZipFile.ExtractToDirectoryAsync(
-            Path.Join(SourceTree.Root, "tests", "Releases", release, "run.zip"), directory.Root, directory.Bound);
+            Path.Join(SourceTree.Root, "tests", "Releases", release, "run.zip"),
+            directory.Root,
+            directory.Bound
+        );
         Array.ForEach(keepsDatabaseFiles ? [] : Directory.GetFiles(directory.Root, "*.db*"), File.Delete);
         string node = $"{PageSession.FindPort()}";
         await using var machine = new ProgramMachine(
             directory.Root,
             [
-                "run", node, "-c", node, "--data", "data", "--database", "shop.db", "--database", "blog.db",
-                "--", "python3", "-c", Application,
-            ]);
+                "run",
+                node,
+                "-c",
+                node,
+                "--data",
+                "data",
+                "--database",
+                "shop.db",
+                "--database",
+                "blog.db",
+                "--",
+                "python3",
+                "-c",
+                Application,
+            ]
+        );
 
         machine.Start();
         while (!machine.Said.Contains($"{Done}\n", StringComparison.Ordinal))

@@ -62,16 +62,20 @@ internal sealed class Wagtail : IApplication
 
     public Task AddAsync(HttpClient browser, string name, CancellationToken cancellation) =>
         PostAsync(
-            browser, "admin/pages/add/home/homepage/3/",
+            browser,
+            "admin/pages/add/home/homepage/3/",
             [
-                ("title", name), ("slug", name), ("comments-TOTAL_FORMS", "0"), ("comments-INITIAL_FORMS", "0"),
+                ("title", name),
+                ("slug", name),
+                ("comments-TOTAL_FORMS", "0"),
+                ("comments-INITIAL_FORMS", "0"),
                 ("action-publish", "action-publish"),
             ],
-            cancellation);
+            cancellation
+        );
 
     public Task<string> ListAsync(HttpClient browser, CancellationToken cancellation) =>
-        browser.GetStringAsync(
-            new Uri("admin/api/main/pages/?child_of=3&limit=5000", UriKind.Relative), cancellation);
+        browser.GetStringAsync(new Uri("admin/api/main/pages/?child_of=3&limit=5000", UriKind.Relative), cancellation);
 
     // The CSRF token is tied to the session.
     private async Task ReadTokenAsync(HttpClient browser, string page, CancellationToken cancellation)
@@ -82,13 +86,18 @@ internal sealed class Wagtail : IApplication
 
     // A rejected submission returns the same form.
     private async Task PostAsync(
-        HttpClient browser, string page, (string Name, string Value)[] fields, CancellationToken cancellation)
+        HttpClient browser,
+        string page,
+        (string Name, string Value)[] fields,
+        CancellationToken cancellation
+    )
     {
         using var form = new FormUrlEncodedContent(
-            fields.Append(("csrfmiddlewaretoken", _token))
-                .Select(static field => KeyValuePair.Create(field.Item1, field.Item2)));
-        using HttpResponseMessage answer =
-            await browser.PostAsync(new Uri(page, UriKind.Relative), form, cancellation);
+            fields
+                .Append(("csrfmiddlewaretoken", _token))
+                .Select(static field => KeyValuePair.Create(field.Item1, field.Item2))
+        );
+        using HttpResponseMessage answer = await browser.PostAsync(new Uri(page, UriKind.Relative), form, cancellation);
         string said = await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancellation);
         if (answer.RequestMessage!.RequestUri!.AbsolutePath == $"/{page}")
         {

@@ -57,16 +57,32 @@ public sealed class WriteFateTests
         doubtful.Judge(await RefusedAsync(RejectReason.NotLeader), Numbered);
         var overloaded = new WriteFate("");
         overloaded.Judge(
-            await WriteAttempt.OfAsync("n1", ValueTask.FromResult(new CallReply(CallStatus.Overloaded, default, TimeSpan.FromSeconds(3)))), Numbered);
+            await WriteAttempt.OfAsync(
+                "n1",
+                ValueTask.FromResult(new CallReply(CallStatus.Overloaded, default, TimeSpan.FromSeconds(3)))
+            ),
+            Numbered
+        );
 
         Assert.IsType<UnknownOutcomeException>(doubtful.GiveUp(new GroupId(1), Numbered));
-        Assert.Equal(TimeSpan.FromSeconds(3), Assert.IsType<OverloadedException>(overloaded.GiveUp(new GroupId(1), Numbered)).RetryAfter);
-        Assert.Equal(RejectReason.NoLeader, Assert.IsType<RejectedException>(new WriteFate("").GiveUp(new GroupId(1), Numbered)).Reason);
+        Assert.Equal(
+            TimeSpan.FromSeconds(3),
+            Assert.IsType<OverloadedException>(overloaded.GiveUp(new GroupId(1), Numbered)).RetryAfter
+        );
+        Assert.Equal(
+            RejectReason.NoLeader,
+            Assert.IsType<RejectedException>(new WriteFate("").GiveUp(new GroupId(1), Numbered)).Reason
+        );
     }
 
     private static ValueTask<WriteAttempt> InDoubtAsync() =>
         WriteAttempt.OfAsync("n1", ValueTask.FromResult(new CallReply(CallStatus.DeadlineExceeded, default)));
 
     private static ValueTask<WriteAttempt> RefusedAsync(RejectReason reason) =>
-        WriteAttempt.OfAsync("n1", ValueTask.FromResult(new CallReply(ReplyStatus.Rejected, new FailureReply(reason, null, default, "no").Encode())));
+        WriteAttempt.OfAsync(
+            "n1",
+            ValueTask.FromResult(
+                new CallReply(ReplyStatus.Rejected, new FailureReply(reason, null, default, "no").Encode())
+            )
+        );
 }

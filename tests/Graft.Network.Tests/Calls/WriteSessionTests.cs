@@ -94,8 +94,12 @@ public sealed class WriteSessionTests
             asked++;
             return answer.Task;
         };
-        Task<ulong?> one = session.OpenAsync(open, TimeSpan.FromMinutes(1), TimeProvider.System, CancellationToken.None).AsTask();
-        Task<ulong?> two = session.OpenAsync(open, TimeSpan.FromMinutes(1), TimeProvider.System, CancellationToken.None).AsTask();
+        Task<ulong?> one = session
+            .OpenAsync(open, TimeSpan.FromMinutes(1), TimeProvider.System, CancellationToken.None)
+            .AsTask();
+        Task<ulong?> two = session
+            .OpenAsync(open, TimeSpan.FromMinutes(1), TimeProvider.System, CancellationToken.None)
+            .AsTask();
         answer.SetResult(9);
 
         Assert.Equal((9UL, 9UL, 1), (await one, await two, asked));
@@ -115,5 +119,12 @@ public sealed class WriteSessionTests
     }
 
     private static Task<ulong?> OpenAsync(WriteSession session, ulong id) =>
-        session.OpenAsync(() => Task.FromResult<ulong?>(id), TimeSpan.FromMinutes(1), TimeProvider.System, CancellationToken.None).AsTask();
+        session
+            .OpenAsync(
+                () => Task.FromResult<ulong?>(id),
+                TimeSpan.FromMinutes(1),
+                TimeProvider.System,
+                CancellationToken.None
+            )
+            .AsTask();
 }

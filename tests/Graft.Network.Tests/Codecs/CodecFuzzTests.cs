@@ -20,75 +20,104 @@ public sealed class CodecFuzzTests
     private static readonly BlockPool Pool = new();
 
     [Fact]
-    public void Batches() => Fuzz(
-        random =>
-        {
-            Message message = RandomMessages.Draw(random, RandomMessages.Kinds[random.Next(0, RandomMessages.Kinds.Length - 1)], out WireEntry[] entries);
-            return RandomMessages.Encode((new GroupId(RandomMessages.Number(random)), message, entries))[FrameHeader.Size..];
-        },
-        Batch);
+    public void Batches() =>
+        Fuzz(
+            random =>
+            {
+                Message message = RandomMessages.Draw(
+                    random,
+                    RandomMessages.Kinds[random.Next(0, RandomMessages.Kinds.Length - 1)],
+                    out WireEntry[] entries
+                );
+                return RandomMessages.Encode((new GroupId(RandomMessages.Number(random)), message, entries))[
+                    FrameHeader.Size..
+                ];
+            },
+            Batch
+        );
 
     [Fact]
-    public void Hellos() => Fuzz(
-        random =>
-        {
-            byte[] bytes = new byte[WireLimits.HelloBytesMax];
-            return bytes[..HelloCodec.Write(Codecs.HelloCodecTests.DrawHello(random), bytes)];
-        },
-        bytes =>
-        {
-            foreach (ConnectionKind kind in Enum.GetValues<ConnectionKind>())
+    public void Hellos() =>
+        Fuzz(
+            random =>
             {
-                if (HelloCodec.TryReadHello(kind, bytes) is { } hello)
+                byte[] bytes = new byte[WireLimits.HelloBytesMax];
+                return bytes[..HelloCodec.Write(Codecs.HelloCodecTests.DrawHello(random), bytes)];
+            },
+            bytes =>
+            {
+                foreach (ConnectionKind kind in Enum.GetValues<ConnectionKind>())
                 {
-                    byte[] again = new byte[WireLimits.HelloBytesMax];
-                    Assert.Equal(hello, HelloCodec.TryReadHello(kind, again.AsSpan(0, HelloCodec.Write(hello, again))));
+                    if (HelloCodec.TryReadHello(kind, bytes) is { } hello)
+                    {
+                        byte[] again = new byte[WireLimits.HelloBytesMax];
+                        Assert.Equal(
+                            hello,
+                            HelloCodec.TryReadHello(kind, again.AsSpan(0, HelloCodec.Write(hello, again)))
+                        );
+                    }
                 }
             }
-        });
+        );
 
     [Fact]
-    public void Handshake_responses() => Fuzz(
-        random =>
-        {
-            byte[] bytes = new byte[WireLimits.HelloBytesMax];
-            return random.Chance(500)
-                ? bytes[..HelloCodec.Write(Codecs.HelloCodecTests.DrawWelcome(random), bytes)]
-                : bytes[..HelloCodec.Write(new HelloRefusal(RefusalCode.Busy, random.NextUInt64(), 1, new string('x', random.Next(0, 600))), bytes)];
-        },
-        bytes =>
-        {
-            _ = HelloCodec.TryReadWelcome(bytes);
-            _ = HelloCodec.TryReadRefusal(bytes);
-        });
-
-    [Fact]
-    public void Calls_and_snapshots() => Fuzz(
-        random => RandomMessages.Bytes(random, random.Next(0, 40)),
-        bytes =>
-        {
-            _ = CallCodec.TryReadRequest(new ReadOnlySequence<byte>(bytes), out _, out _, out _, out _);
-            _ = CallCodec.TryReadResponse(new ReadOnlySequence<byte>(bytes), out _, out _);
-            _ = SnapshotCodec.TryReadFetch(bytes, out _, out _, out _);
-            _ = SnapshotCodec.TryReadHeader(bytes, out _, out _);
-            _ = SnapshotCodec.TryReadOffset(bytes, out _);
-            _ = SnapshotCodec.TryReadRefusal(bytes, out _, out _);
-            _ = Preamble.TryRead(bytes, out _);
-        });
-
-    [Fact]
-    public void Addresses() => Fuzz(
-        random => RandomMessages.Bytes(random, random.Next(0, 60)),
-        bytes =>
-        {
-            string text = System.Text.Encoding.Latin1.GetString(bytes);
-            if (NodeAddress.TryParse(text, out NodeAddress address, out string error))
+    public void Handshake_responses() =>
+        Fuzz(
+            random =>
             {
-                Assert.Equal(address, NodeAddress.Parse(address.ToString()));
+                byte[] bytes = new byte[WireLimits.HelloBytesMax];
+                return random.Chance(500)
+                    ? bytes[..HelloCodec.Write(Codecs.HelloCodecTests.DrawWelcome(random), bytes)]
+                    : bytes[
+                        ..HelloCodec.Write(
+                            new HelloRefusal(
+                                RefusalCode.Busy,
+                                random.NextUInt64(),
+                                1,
+                                new string('x', random.Next(0, 600))
+                            ),
+                            bytes
+                        )
+                    ];
+            },
+            bytes =>
+            {
+                _ = HelloCodec.TryReadWelcome(bytes);
+                _ = HelloCodec.TryReadRefusal(bytes);
             }
+        );
 
-            Assert.Equal(address == default, error.Length > 0);
-        });
+    [Fact]
+    public void Calls_and_snapshots() =>
+        Fuzz(
+            random => RandomMessages.Bytes(random, random.Next(0, 40)),
+            bytes =>
+            {
+                _ = CallCodec.TryReadRequest(new ReadOnlySequence<byte>(bytes), out _, out _, out _, out _);
+                _ = CallCodec.TryReadResponse(new ReadOnlySequence<byte>(bytes), out _, out _);
+                _ = SnapshotCodec.TryReadFetch(bytes, out _, out _, out _);
+                _ = SnapshotCodec.TryReadHeader(bytes, out _, out _);
+                _ = SnapshotCodec.TryReadOffset(bytes, out _);
+                _ = SnapshotCodec.TryReadRefusal(bytes, out _, out _);
+                _ = Preamble.TryRead(bytes, out _);
+            }
+        );
+
+    [Fact]
+    public void Addresses() =>
+        Fuzz(
+            random => RandomMessages.Bytes(random, random.Next(0, 60)),
+            bytes =>
+            {
+                string text = System.Text.Encoding.Latin1.GetString(bytes);
+                if (NodeAddress.TryParse(text, out NodeAddress address, out string error))
+                {
+                    Assert.Equal(address, NodeAddress.Parse(address.ToString()));
+                }
+
+                Assert.Equal(address == default, error.Length > 0);
+            }
+        );
 
     private static void Batch(byte[] bytes)
     {
@@ -98,7 +127,9 @@ public sealed class CodecFuzzTests
         if (PeerReceiver.TryDecode(block, RandomMessages.Ends, Pool, decoded))
         {
             // Accepted input must be canonical, so re-encoding yields the same bytes.
-            byte[] again = RandomMessages.Encode([.. decoded.Select(each => (each.Group, each.Message, each.Entries.ToArray()))]);
+            byte[] again = RandomMessages.Encode([
+                .. decoded.Select(each => (each.Group, each.Message, each.Entries.ToArray())),
+            ]);
             Assert.Equal(bytes, again[FrameHeader.Size..]);
         }
 
@@ -126,11 +157,13 @@ public sealed class CodecFuzzTests
             }
 
             long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-            Assert.True(allocated <= AllocatedFlat + (bytes.Length * AllocatedPerByte), $"seed {seed}: {allocated} bytes were allocated for {bytes.Length}.");
+            Assert.True(
+                allocated <= AllocatedFlat + (bytes.Length * AllocatedPerByte),
+                $"seed {seed}: {allocated} bytes were allocated for {bytes.Length}."
+            );
             left -= bytes.Length + 16;
             seed++;
-        }
-        while (left > 0);
+        } while (left > 0);
     }
 
     private static byte[] Spoil(SeededRandom random, byte[] bytes)
@@ -159,5 +192,12 @@ public sealed class CodecFuzzTests
     }
 
     private static ulong? Number(string name) =>
-        ulong.TryParse(Environment.GetEnvironmentVariable(name), NumberStyles.None, CultureInfo.InvariantCulture, out ulong value) ? value : null;
+        ulong.TryParse(
+            Environment.GetEnvironmentVariable(name),
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out ulong value
+        )
+            ? value
+            : null;
 }

@@ -47,7 +47,7 @@ public sealed class FrameTests
             var bodies = new List<byte[]>();
             Task reading = ReadAsync(reader, bodies);
 
-            for (int at = 0; at < all.Length;)
+            for (int at = 0; at < all.Length; )
             {
                 int part = Math.Min(random.Chance(300) ? 1 : random.Next(1, 400), all.Length - at);
                 await pipe.Writer.WriteAsync(all.AsMemory(at, part), CancellationToken.None);
@@ -68,7 +68,10 @@ public sealed class FrameTests
     [InlineData(FrameType.Ping, 1)]
     [InlineData(FrameType.Hello, WireLimits.HelloBytesMax + 1)]
     [InlineData(FrameType.Item, WireLimits.ItemBytesMax + 1)]
-    public async Task A_length_beyond_the_limit_of_its_type_is_refused_before_anything_is_allocated(object type, uint length)
+    public async Task A_length_beyond_the_limit_of_its_type_is_refused_before_anything_is_allocated(
+        object type,
+        uint length
+    )
     {
         byte[] header = new byte[FrameHeader.Size];
         FrameHeader.Write(header, (FrameType)type, 0, 0);
@@ -102,12 +105,17 @@ public sealed class FrameTests
         }
     }
 
-    internal static FrameReader ReaderOf(byte[] bytes) => new(PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(bytes)));
+    internal static FrameReader ReaderOf(byte[] bytes) =>
+        new(PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(bytes)));
 
     private static byte[] Sample(ulong seed)
     {
         var random = new SeededRandom(seed);
-        Message message = RandomMessages.Draw(random, RandomMessages.Kinds[random.Next(0, RandomMessages.Kinds.Length - 1)], out WireEntry[] entries);
+        Message message = RandomMessages.Draw(
+            random,
+            RandomMessages.Kinds[random.Next(0, RandomMessages.Kinds.Length - 1)],
+            out WireEntry[] entries
+        );
         return RandomMessages.Encode((new GroupId(seed), message, entries));
     }
 

@@ -80,20 +80,22 @@ public sealed class HelloCodecTests
         };
     }
 
-    internal static Welcome DrawWelcome(SeededRandom random) => new()
-    {
-        Version = (ushort)random.NextBelow(100),
-        Features = random.NextUInt64(),
-        Cluster = new ClusterId(RandomMessages.Number(random)),
-        Node = new NodeId(RandomMessages.Number(random)),
-        Incarnation = new Incarnation((uint)random.NextBelow(1000) + 1),
-        Advertised = DrawAddress(random),
-    };
+    internal static Welcome DrawWelcome(SeededRandom random) =>
+        new()
+        {
+            Version = (ushort)random.NextBelow(100),
+            Features = random.NextUInt64(),
+            Cluster = new ClusterId(RandomMessages.Number(random)),
+            Node = new NodeId(RandomMessages.Number(random)),
+            Incarnation = new Incarnation((uint)random.NextBelow(1000) + 1),
+            Advertised = DrawAddress(random),
+        };
 
-    private static NodeAddress? DrawAddress(SeededRandom random) => random.Next(0, 3) switch
-    {
-        0 => null,
-        1 => new NodeAddress("::1", random.Next(0, 65_535)),
-        _ => new NodeAddress(new string('h', random.Next(1, 240)), random.Next(0, 65_535)),
-    };
+    private static NodeAddress? DrawAddress(SeededRandom random) =>
+        random.Next(0, 3) switch
+        {
+            0 => null,
+            1 => new NodeAddress("::1", random.Next(0, 65_535)),
+            _ => new NodeAddress(new string('h', random.Next(1, 240)), random.Next(0, 65_535)),
+        };
 }

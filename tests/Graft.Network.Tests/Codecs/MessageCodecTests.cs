@@ -21,7 +21,18 @@ public sealed class MessageCodecTests
 
             PeerMessage only = Assert.Single(decoded);
             Assert.Equal(group, only.Group);
-            Assert.Equal(message with { Membership = null, Snapshot = null }, only.Message with { Membership = null, Snapshot = null });
+            Assert.Equal(
+                message with
+                {
+                    Membership = null,
+                    Snapshot = null,
+                },
+                only.Message with
+                {
+                    Membership = null,
+                    Snapshot = null,
+                }
+            );
             Assert.Equal(message.Membership, only.Message.Membership);
             Assert.Equal(message.Snapshot, only.Message.Snapshot);
             AssertEqual(entries, only.Entries);

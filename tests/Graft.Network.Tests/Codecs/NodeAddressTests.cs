@@ -20,7 +20,10 @@ public sealed class NodeAddressTests
     public void An_advertised_address_may_have_a_name_prefix(string text, string name, string address)
     {
         Assert.Equal((name, address), NodeAddress.Divide(text));
-        Assert.Equal(address == "host:7000", NodeAddress.TryParse(text, out NodeAddress read, out _) && read == new NodeAddress("host", 7000));
+        Assert.Equal(
+            address == "host:7000",
+            NodeAddress.TryParse(text, out NodeAddress read, out _) && read == new NodeAddress("host", 7000)
+        );
     }
 
     [Theory]

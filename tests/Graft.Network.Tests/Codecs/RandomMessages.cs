@@ -5,9 +5,17 @@ namespace Graft.Network.Tests.Codecs;
 /// <summary>Generates seeded random messages whose fields cover their full ranges.</summary>
 internal static class RandomMessages
 {
-    internal static readonly MessageEnds Ends = new(new ClusterId(0xC0FFEE), new NodeId(7), new NodeId(8), new Incarnation(3));
+    internal static readonly MessageEnds Ends = new(
+        new ClusterId(0xC0FFEE),
+        new NodeId(7),
+        new NodeId(8),
+        new Incarnation(3)
+    );
 
-    internal static readonly MessageKind[] Kinds = [.. Enum.GetValues<MessageKind>().Where(kind => kind != MessageKind.None)];
+    internal static readonly MessageKind[] Kinds =
+    [
+        .. Enum.GetValues<MessageKind>().Where(kind => kind != MessageKind.None),
+    ];
 
     internal static Message Draw(SeededRandom random, MessageKind kind, out WireEntry[] entries)
     {
@@ -39,12 +47,20 @@ internal static class RandomMessages
 
         entries = new WireEntry[random.Chance(300) ? 0 : random.Next(1, 40)];
         ulong previous = Math.Min(message.Entry.Index.Value, ulong.MaxValue - 1000);
-        message = message with { Entry = new EntryId(message.Entry.Term, new LogIndex(previous)), Last = new LogIndex(previous + (ulong)entries.Length) };
+        message = message with
+        {
+            Entry = new EntryId(message.Entry.Term, new LogIndex(previous)),
+            Last = new LogIndex(previous + (ulong)entries.Length),
+        };
         for (int i = 0; i < entries.Length; i++)
         {
             bool isHeaderOnly = random.Chance(200);
             entries[i] = new WireEntry(
-                (byte)random.NextBelow(256), (uint)(random.NextUInt64() >> 32), isHeaderOnly, isHeaderOnly ? default : Bytes(random, random.Next(0, 300)));
+                (byte)random.NextBelow(256),
+                (uint)(random.NextUInt64() >> 32),
+                isHeaderOnly,
+                isHeaderOnly ? default : Bytes(random, random.Next(0, 300))
+            );
         }
 
         if (entries.Length > 0 && random.Chance(300))
@@ -71,7 +87,9 @@ internal static class RandomMessages
     }
 
     internal static ulong Number(SeededRandom random) =>
-        random.Chance(200) ? 0 : random.Chance(100) ? ulong.MaxValue - random.NextBelow(2) : random.NextUInt64() >> random.Next(0, 63);
+        random.Chance(200) ? 0
+        : random.Chance(100) ? ulong.MaxValue - random.NextBelow(2)
+        : random.NextUInt64() >> random.Next(0, 63);
 
     /// <summary>Encodes the messages as the checksummed batch frame that a link would send.</summary>
     internal static byte[] Encode(params ReadOnlySpan<(GroupId Group, Message Message, WireEntry[] Entries)> messages)
@@ -100,7 +118,12 @@ internal static class RandomMessages
     }
 
     private static Snapshot DrawSnapshot(SeededRandom random) =>
-        new(EntryId.Of(Number(random), Number(random)), DrawMembership(random), new LogIndex(Number(random)), (long)(Number(random) >> 1));
+        new(
+            EntryId.Of(Number(random), Number(random)),
+            DrawMembership(random),
+            new LogIndex(Number(random)),
+            (long)(Number(random) >> 1)
+        );
 
     private static Membership DrawMembership(SeededRandom random)
     {
@@ -109,7 +132,14 @@ internal static class RandomMessages
         for (int i = random.Next(1, 12); i > 0; i--)
         {
             id += 1 + (random.NextUInt64() >> 40);
-            members.Add(new Member(new NodeId(id), MemberRole.Voter, VotesInOutgoing: random.Chance(500), IsWitness: random.Chance(200)));
+            members.Add(
+                new Member(
+                    new NodeId(id),
+                    MemberRole.Voter,
+                    VotesInOutgoing: random.Chance(500),
+                    IsWitness: random.Chance(200)
+                )
+            );
         }
 
         return Membership.Of(members);

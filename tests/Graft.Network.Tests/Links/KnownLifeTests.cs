@@ -7,7 +7,11 @@ namespace Graft.Network.Tests.Links;
 /// </summary>
 public sealed class KnownLifeTests
 {
-    private static readonly Hello First = RawPeer.PeerHello with { Features = WireFeatures.All, Log = new LogExtent(5, 7) };
+    private static readonly Hello First = RawPeer.PeerHello with
+    {
+        Features = WireFeatures.All,
+        Log = new LogExtent(5, 7),
+    };
 
     [Theory]
     [InlineData(4, 5, 8, RefusalCode.OlderLog)]
@@ -17,55 +21,78 @@ public sealed class KnownLifeTests
     [InlineData(4, 5, 9, null)]
     [InlineData(5, 9, 12, null)]
     [InlineData(5, 0, 0, null)] // an older version, which omits these fields
-    public void A_node_that_comes_back_with_less_than_it_had_is_refused(uint life, ulong found, ulong durable, RefusalCode? code) => TestNetwork.Play(async town =>
-    {
-        await town.StartAsync(2);
-        await using (RawPeer raw = await RawPeer.GreetAsync(town, 2, First))
+    public void A_node_that_comes_back_with_less_than_it_had_is_refused(
+        uint life,
+        ulong found,
+        ulong durable,
+        RefusalCode? code
+    ) =>
+        TestNetwork.Play(async town =>
         {
-            await raw.SendAsync(RawPeer.Frame(FrameType.Durable, 9, []));
-            await raw.SendAsync(RawPeer.Frame(FrameType.Ping, 1, []));
-            await raw.Reader.MoveNextAsync();
-            Assert.Equal(FrameType.Pong, raw.Reader.Header.Type);
-        }
+            await town.StartAsync(2);
+            await using (RawPeer raw = await RawPeer.GreetAsync(town, 2, First))
+            {
+                await raw.SendAsync(RawPeer.Frame(FrameType.Durable, 9, []));
+                await raw.SendAsync(RawPeer.Frame(FrameType.Ping, 1, []));
+                await raw.Reader.MoveNextAsync();
+                Assert.Equal(FrameType.Pong, raw.Reader.Header.Type);
+            }
 
-        await town.World.DelayAsync(TimeSpan.FromMinutes(1));
-        await using RawPeer back = await RawPeer.GreetAsync(town, 2, First with { Incarnation = new Incarnation(life), Log = new LogExtent(found, durable) });
+            await town.World.DelayAsync(TimeSpan.FromMinutes(1));
+            await using RawPeer back = await RawPeer.GreetAsync(
+                town,
+                2,
+                First with
+                {
+                    Incarnation = new Incarnation(life),
+                    Log = new LogExtent(found, durable),
+                }
+            );
 
-        Assert.Equal(code is null ? FrameType.Welcome : FrameType.Refused, back.Reader.Header.Type);
-        if (code is not null)
-        {
-            Assert.Equal(code, back.Refusal().Code);
-        }
-    });
+            Assert.Equal(code is null ? FrameType.Welcome : FrameType.Refused, back.Reader.Header.Type);
+            if (code is not null)
+            {
+                Assert.Equal(code, back.Refusal().Code);
+            }
+        });
 
     /// <summary>A rolled-back node may have rewritten as much of its log before it reconnects.</summary>
     [Theory]
     [InlineData(11, false)]
     [InlineData(12, true)]
     [InlineData(0, false)] // an older version, which omits this field
-    public void A_reused_incarnation_is_rejected(ulong start, bool isRefused) => TestNetwork.Play(async town =>
-    {
-        await town.StartAsync(2);
-        await using (await RawPeer.GreetAsync(town, 2, First with { Log = First.Log with { Start = 11 } }))
+    public void A_reused_incarnation_is_rejected(ulong start, bool isRefused) =>
+        TestNetwork.Play(async town =>
         {
-        }
+            await town.StartAsync(2);
+            await using (await RawPeer.GreetAsync(town, 2, First with { Log = First.Log with { Start = 11 } })) { }
 
-        await using RawPeer back = await RawPeer.GreetAsync(
-            town, 2, First with { Log = new LogExtent(5, 20) { Start = start } });
+            await using RawPeer back = await RawPeer.GreetAsync(
+                town,
+                2,
+                First with
+                {
+                    Log = new LogExtent(5, 20) { Start = start },
+                }
+            );
 
-        Assert.Equal(isRefused ? FrameType.Refused : FrameType.Welcome, back.Reader.Header.Type);
-    });
+            Assert.Equal(isRefused ? FrameType.Refused : FrameType.Welcome, back.Reader.Header.Type);
+        });
 
     [Theory]
     [InlineData(ulong.MaxValue, 1)]
     [InlineData(0, 0)]
-    public void Only_features_that_both_sides_have_are_used(ulong said, ulong agreed) => TestNetwork.Play(async town =>
-    {
-        await town.StartAsync(2);
-        await using RawPeer raw = await RawPeer.GreetAsync(town, 2, First with { Features = said });
+    public void Only_features_that_both_sides_have_are_used(ulong said, ulong agreed) =>
+        TestNetwork.Play(async town =>
+        {
+            await town.StartAsync(2);
+            await using RawPeer raw = await RawPeer.GreetAsync(town, 2, First with { Features = said });
 
-        Assert.Equal(agreed, HelloCodec.TryReadWelcome(System.Buffers.BuffersExtensions.ToArray(raw.Reader.Body))!.Features);
-    });
+            Assert.Equal(
+                agreed,
+                HelloCodec.TryReadWelcome(System.Buffers.BuffersExtensions.ToArray(raw.Reader.Body))!.Features
+            );
+        });
 
     /// <summary>
     /// A node without data asks whether the others are waiting too, by expecting an id that no node has.
@@ -74,11 +101,20 @@ public sealed class KnownLifeTests
     public void A_node_with_data_says_that_it_waits_for_no_cluster()
     {
         HelloRefusal? refusal = HelloRules.Check(
-            First with { Expected = WaitingCall.Expected }, First.Cluster, new NodeId(77), new Incarnation(1));
+            First with
+            {
+                Expected = WaitingCall.Expected,
+            },
+            First.Cluster,
+            new NodeId(77),
+            new Incarnation(1)
+        );
 
         Assert.Equal(RefusalCode.OtherNode, refusal!.Code);
         Assert.Equal(
-            "You expect a node without data, which waits for a cluster; this one belongs to a cluster.", refusal.Text);
+            "You expect a node without data, which waits for a cluster; this one belongs to a cluster.",
+            refusal.Text
+        );
     }
 
     [Fact]

@@ -16,10 +16,15 @@ internal sealed class RawPeer : IAsyncDisposable
 
     internal FrameReader Reader { get; }
 
-    internal static Hello PeerHello { get; } = new()
-    {
-        Kind = ConnectionKind.Peer, Cluster = new ClusterId(1), Node = new NodeId(9), Incarnation = new Incarnation(4), Expected = new NodeId(2),
-    };
+    internal static Hello PeerHello { get; } =
+        new()
+        {
+            Kind = ConnectionKind.Peer,
+            Cluster = new ClusterId(1),
+            Node = new NodeId(9),
+            Incarnation = new Incarnation(4),
+            Expected = new NodeId(2),
+        };
 
     internal static async Task<RawPeer> ConnectAsync(TestNetwork town, ulong node) =>
         new(await town.Network.At("raw").ConnectAsync(TestNetwork.AddressOf(node), CancellationToken.None));

@@ -70,7 +70,8 @@ internal sealed class TestHost : IEndpointHost
 
     public void PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised) => Note(() => Heard.Add(node));
 
-    public ValueTask<CallReply> ServeAsync(CallRequest request, CancellationToken cancellation) => Service(request, cancellation);
+    public ValueTask<CallReply> ServeAsync(CallRequest request, CancellationToken cancellation) =>
+        Service(request, cancellation);
 
     public ISnapshotSource? FindSnapshot(GroupId group, EntryId last, NodeId asker) => Snapshot(last);
 

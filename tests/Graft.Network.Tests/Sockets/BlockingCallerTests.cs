@@ -19,74 +19,79 @@ public sealed class BlockingCallerTests : IDisposable
     public void Dispose() => _cut.Dispose();
 
     [Fact]
-    public async Task After_a_response() => await ServeAsync(async server =>
-    {
-        await using CallConnection calls = await OpenAsync(server);
-        for (int i = 0; i < Rounds; i++)
+    public async Task After_a_response() =>
+        await ServeAsync(async server =>
         {
-            await CallAsync(calls);
-            Block(CallAsync(calls));
-        }
-    });
+            await using CallConnection calls = await OpenAsync(server);
+            for (int i = 0; i < Rounds; i++)
+            {
+                await CallAsync(calls);
+                Block(CallAsync(calls));
+            }
+        });
 
     [Fact]
-    public async Task After_opening_or_closing_a_connection() => await ServeAsync(async server =>
-    {
-        await using CallConnection other = await OpenAsync(server);
-        for (int i = 0; i < Rounds; i++)
+    public async Task After_opening_or_closing_a_connection() =>
+        await ServeAsync(async server =>
         {
-            CallConnection calls = await OpenAsync(server);
-            Block(CallAsync(calls));
-            Block(CallAsync(other));
+            await using CallConnection other = await OpenAsync(server);
+            for (int i = 0; i < Rounds; i++)
+            {
+                CallConnection calls = await OpenAsync(server);
+                Block(CallAsync(calls));
+                Block(CallAsync(other));
 
-            await calls.DisposeAsync();
-            Block(CallAsync(other));
-        }
-    });
+                await calls.DisposeAsync();
+                Block(CallAsync(other));
+            }
+        });
 
     [Fact] // an in-process node collects a write's turn for its caller's thread
-    public async Task After_opening_a_connection_gathered_work_runs_at_once() => await ServeAsync(async server =>
-    {
-        await using CallConnection calls = await OpenAsync(server);
-        var turn = new Turn();
-
-        using (InlineWork.Gather())
+    public async Task After_opening_a_connection_gathered_work_runs_at_once() =>
+        await ServeAsync(async server =>
         {
-            Assert.True(InlineWork.TryAdd(turn));
-        }
+            await using CallConnection calls = await OpenAsync(server);
+            var turn = new Turn();
 
-        Assert.True(turn.IsDone);
-    });
-
-    [Fact]
-    public async Task In_a_handler_whose_caller_has_cancelled() => await ServeAsync(async server =>
-    {
-        const ushort Waiting = 2;
-        await using CallConnection calls = await OpenAsync(server);
-        await using CallConnection other = await OpenAsync(server);
-        var served = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var ended = new TaskCompletionSource<CallReply>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _host.Service = async (request, cancellation) =>
-        {
-            if (request.Method == Waiting)
+            using (InlineWork.Gather())
             {
-                cancellation.Register(() => ended.SetResult(Block(CallAsync(other))));
-                served.SetResult();
-                await ended.Task;
+                Assert.True(InlineWork.TryAdd(turn));
             }
 
-            return new CallReply(request.Method, default);
-        };
-        using var cancelling = new CancellationTokenSource();
-        Task<CallReply> call = calls
-            .CallAsync(Waiting, new GroupId(1), default, 2 * Patience, cancelling.Token).AsTask();
-        await served.Task;
+            Assert.True(turn.IsDone);
+        });
 
-        await cancelling.CancelAsync();
+    [Fact]
+    public async Task In_a_handler_whose_caller_has_cancelled() =>
+        await ServeAsync(async server =>
+        {
+            const ushort Waiting = 2;
+            await using CallConnection calls = await OpenAsync(server);
+            await using CallConnection other = await OpenAsync(server);
+            var served = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            var ended = new TaskCompletionSource<CallReply>(TaskCreationOptions.RunContinuationsAsynchronously);
+            _host.Service = async (request, cancellation) =>
+            {
+                if (request.Method == Waiting)
+                {
+                    cancellation.Register(() => ended.SetResult(Block(CallAsync(other))));
+                    served.SetResult();
+                    await ended.Task;
+                }
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
-        Assert.Equal(1, (await ended.Task.WaitAsync(Patience, _cut.Token)).Status);
-    });
+                return new CallReply(request.Method, default);
+            };
+            using var cancelling = new CancellationTokenSource();
+            Task<CallReply> call = calls
+                .CallAsync(Waiting, new GroupId(1), default, 2 * Patience, cancelling.Token)
+                .AsTask();
+            await served.Task;
+
+            await cancelling.CancelAsync();
+
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
+            Assert.Equal(1, (await ended.Task.WaitAsync(Patience, _cut.Token)).Status);
+        });
 
     // Run on the thread pool, because the test's synchronization context would prevent inline continuations.
     private async Task ServeAsync(Func<Endpoint, Task> story)
@@ -100,17 +105,29 @@ public sealed class BlockingCallerTests : IDisposable
             HelloTimeout = Patience,
         };
         await using var server = new Endpoint(
-            options, new SocketNetwork(), TimeProvider.System, new SeededRandom(1), _host);
+            options,
+            new SocketNetwork(),
+            TimeProvider.System,
+            new SeededRandom(1),
+            _host
+        );
         await server.StartAsync(_cut.Token);
         await Task.Run(() => story(server), _cut.Token).WaitAsync(_cut.Token);
     }
 
-    private async Task<CallConnection> OpenAsync(Endpoint server) => await CallConnection.OpenAsync(
-        new CallConnectionOptions { SilenceMax = 2 * Patience, HelloTimeout = Patience, ConnectTimeout = Patience },
-        new SocketNetwork(),
-        server.ListenAddress,
-        TimeProvider.System,
-        _cut.Token);
+    private async Task<CallConnection> OpenAsync(Endpoint server) =>
+        await CallConnection.OpenAsync(
+            new CallConnectionOptions
+            {
+                SilenceMax = 2 * Patience,
+                HelloTimeout = Patience,
+                ConnectTimeout = Patience,
+            },
+            new SocketNetwork(),
+            server.ListenAddress,
+            TimeProvider.System,
+            _cut.Token
+        );
 
     private static Task<CallReply> CallAsync(CallConnection calls) =>
         calls.CallAsync(1, new GroupId(1), new byte[] { 1 }, Patience, CancellationToken.None).AsTask();

@@ -37,7 +37,10 @@ internal sealed class Certificates : IDisposable
         Write(name, name);
         return new TlsOptions
         {
-            CertificatePath = PathOf(name), AuthorityPath = AuthorityPath, RequiresClientCertificate = true, ServerName = "localhost",
+            CertificatePath = PathOf(name),
+            AuthorityPath = AuthorityPath,
+            RequiresClientCertificate = true,
+            ServerName = "localhost",
         };
     }
 
@@ -83,7 +86,9 @@ internal sealed class Certificates : IDisposable
         usual.AddDnsName(name);
         usual.AddDnsName("localhost");
         usual.AddIpAddress(IPAddress.Loopback);
-        request.CertificateExtensions.Add(names is null ? usual.Build() : new X509Extension("2.5.29.17", names, critical: false));
+        request.CertificateExtensions.Add(
+            names is null ? usual.Build() : new X509Extension("2.5.29.17", names, critical: false)
+        );
         return request.Create(_authority, From, From.AddYears(1), [++_serial]);
     }
 }

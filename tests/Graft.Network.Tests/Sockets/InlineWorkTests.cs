@@ -9,115 +9,125 @@ public sealed class InlineWorkTests
     private static readonly TimeSpan Patience = HangLimit.Duration;
 
     [Fact]
-    public void Urgent_work_runs_first_then_one_more_item_and_the_rest_is_handed_off() => OnThread(() =>
-    {
-        var done = new List<string>();
-        var passedOn = new List<string>();
-        Piece Long(string name, bool isUrgent = false) =>
-            new(() => done.Add(name), isUrgent) { PassedOn = () => passedOn.Add(name) };
-
-        using (InlineWork.ServeEvent())
-        using (InlineWork.GatherInEvent())
+    public void Urgent_work_runs_first_then_one_more_item_and_the_rest_is_handed_off() =>
+        OnThread(() =>
         {
-            InlineWork.TryAdd((ILongWork)Long("apply one"));
-            InlineWork.TryAdd((ILongWork)Long("flush", isUrgent: true));
-            InlineWork.TryAdd((ILongWork)Long("apply two"));
-            InlineWork.TryAdd((IThreadPoolWorkItem)Long("send"));
-            Assert.Empty(done);
-        }
+            var done = new List<string>();
+            var passedOn = new List<string>();
+            Piece Long(string name, bool isUrgent = false) =>
+                new(() => done.Add(name), isUrgent) { PassedOn = () => passedOn.Add(name) };
 
-        Assert.Equal(["send", "flush", "apply two"], done);
-        Assert.Equal(["apply one"], passedOn);
-    });
-
-    [Fact]
-    public void Work_triggered_by_a_flush_runs_on_the_same_thread() => OnThread(() =>
-    {
-        var done = new List<string>();
-        var flush = new Piece(
-            () =>
+            using (InlineWork.ServeEvent())
+            using (InlineWork.GatherInEvent())
             {
-                using (InlineWork.Gather())
-                {
-                    InlineWork.TryAdd((ILongWork)new Piece(() => done.Add("apply")));
-                    InlineWork.TryAdd((IThreadPoolWorkItem)new Piece(() => done.Add("acknowledge")));
-                }
-
-                done.Add("flush");
-            },
-            isUrgent: true);
-
-        using (InlineWork.ServeEvent())
-        using (InlineWork.GatherInEvent())
-        {
-            InlineWork.TryAdd((ILongWork)flush);
-        }
-
-        Assert.Equal(["flush", "acknowledge", "apply"], done);
-    });
-
-    [Fact] // the thread's caller is waiting
-    public void Outside_of_an_event_long_work_is_left_to_others() => OnThread(() =>
-    {
-        int passedOn = 0;
-
-        using (InlineWork.Gather())
-        {
-            InlineWork.TryAdd(
-                (ILongWork)new Piece(() => Assert.Fail("It was done here.")) { PassedOn = () => passedOn++ });
-        }
-
-        Assert.Equal(1, passedOn);
-    });
-
-    [Fact] // application code may block on work that it started
-    public void Application_code_runs_outside_gathering_and_its_own_work_runs_at_once() => OnThread(() =>
-    {
-        bool? wasGathering = null;
-        bool isDone = false;
-        var application = new Piece(() =>
-        {
-            wasGathering = InlineWork.IsGathering;
-            using (InlineWork.Gather())
-            {
-                InlineWork.TryAdd((IThreadPoolWorkItem)new Piece(() => isDone = true));
+                InlineWork.TryAdd((ILongWork)Long("apply one"));
+                InlineWork.TryAdd((ILongWork)Long("flush", isUrgent: true));
+                InlineWork.TryAdd((ILongWork)Long("apply two"));
+                InlineWork.TryAdd((IThreadPoolWorkItem)Long("send"));
+                Assert.Empty(done);
             }
 
-            Assert.True(isDone);
+            Assert.Equal(["send", "flush", "apply two"], done);
+            Assert.Equal(["apply one"], passedOn);
         });
 
-        using (InlineWork.ServeEvent())
-        using (InlineWork.GatherInEvent())
+    [Fact]
+    public void Work_triggered_by_a_flush_runs_on_the_same_thread() =>
+        OnThread(() =>
         {
-            InlineWork.TryAdd((ILongWork)application);
-        }
+            var done = new List<string>();
+            var flush = new Piece(
+                () =>
+                {
+                    using (InlineWork.Gather())
+                    {
+                        InlineWork.TryAdd((ILongWork)new Piece(() => done.Add("apply")));
+                        InlineWork.TryAdd((IThreadPoolWorkItem)new Piece(() => done.Add("acknowledge")));
+                    }
 
-        Assert.Equal((false, true), (wasGathering, isDone));
-        Assert.False(InlineWork.IsGathering);
-    });
+                    done.Add("flush");
+                },
+                isUrgent: true
+            );
+
+            using (InlineWork.ServeEvent())
+            using (InlineWork.GatherInEvent())
+            {
+                InlineWork.TryAdd((ILongWork)flush);
+            }
+
+            Assert.Equal(["flush", "acknowledge", "apply"], done);
+        });
+
+    [Fact] // the thread's caller is waiting
+    public void Outside_of_an_event_long_work_is_left_to_others() =>
+        OnThread(() =>
+        {
+            int passedOn = 0;
+
+            using (InlineWork.Gather())
+            {
+                InlineWork.TryAdd(
+                    (ILongWork)new Piece(() => Assert.Fail("It was done here.")) { PassedOn = () => passedOn++ }
+                );
+            }
+
+            Assert.Equal(1, passedOn);
+        });
+
+    [Fact] // application code may block on work that it started
+    public void Application_code_runs_outside_gathering_and_its_own_work_runs_at_once() =>
+        OnThread(() =>
+        {
+            bool? wasGathering = null;
+            bool isDone = false;
+            var application = new Piece(() =>
+            {
+                wasGathering = InlineWork.IsGathering;
+                using (InlineWork.Gather())
+                {
+                    InlineWork.TryAdd((IThreadPoolWorkItem)new Piece(() => isDone = true));
+                }
+
+                Assert.True(isDone);
+            });
+
+            using (InlineWork.ServeEvent())
+            using (InlineWork.GatherInEvent())
+            {
+                InlineWork.TryAdd((ILongWork)application);
+            }
+
+            Assert.Equal((false, true), (wasGathering, isDone));
+            Assert.False(InlineWork.IsGathering);
+        });
 
     [Fact]
-    public void Beyond_64_pieces_of_short_work_the_thread_pool_does_the_rest() => OnThread(() =>
-    {
-        const int Pieces = 100;
-        var threads = new ConcurrentQueue<int>();
-        using var all = new CountdownEvent(Pieces);
-
-        using (InlineWork.Gather())
+    public void Beyond_64_pieces_of_short_work_the_thread_pool_does_the_rest() =>
+        OnThread(() =>
         {
-            for (int i = 0; i < Pieces; i++)
-            {
-                InlineWork.TryAdd((IThreadPoolWorkItem)new Piece(() =>
-                {
-                    threads.Enqueue(Environment.CurrentManagedThreadId);
-                    all.Signal();
-                }));
-            }
-        }
+            const int Pieces = 100;
+            var threads = new ConcurrentQueue<int>();
+            using var all = new CountdownEvent(Pieces);
 
-        Assert.True(all.Wait(Patience, TestContext.Current.CancellationToken));
-        Assert.Equal(64, threads.Count(thread => thread == Environment.CurrentManagedThreadId));
-    });
+            using (InlineWork.Gather())
+            {
+                for (int i = 0; i < Pieces; i++)
+                {
+                    InlineWork.TryAdd(
+                        (IThreadPoolWorkItem)
+                            new Piece(() =>
+                            {
+                                threads.Enqueue(Environment.CurrentManagedThreadId);
+                                all.Signal();
+                            })
+                    );
+                }
+            }
+
+            Assert.True(all.Wait(Patience, TestContext.Current.CancellationToken));
+            Assert.Equal(64, threads.Count(thread => thread == Environment.CurrentManagedThreadId));
+        });
 
     // Uses a dedicated thread without the test's context. A pool thread might run the work that is queued to the pool.
     private static void OnThread(Action test)

@@ -9,7 +9,11 @@ public sealed class NodeTimerTests
     {
         var called = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         using ITimer timer = NodeTimer.Create(
-            new MachineClock(), _ => called.TrySetResult(NodeThreads.IsHere), new object(), isBrief);
+            new MachineClock(),
+            _ => called.TrySetResult(NodeThreads.IsHere),
+            new object(),
+            isBrief
+        );
 
         timer.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
 

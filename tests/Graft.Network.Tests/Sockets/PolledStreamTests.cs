@@ -50,8 +50,9 @@ public sealed class PolledStreamTests : IDisposable
 
         await Task.Run(cancellation.Cancel, _cut.Token);
 
-        OperationCanceledException ended = await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => reading.WaitAsync(_cut.Token));
+        OperationCanceledException ended = await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+            reading.WaitAsync(_cut.Token)
+        );
         Assert.Equal(cancellation.Token, ended.CancellationToken);
         _other.Send([1, 2, 3]);
         byte[] next = new byte[10];
@@ -71,11 +72,15 @@ public sealed class PolledStreamTests : IDisposable
         await guest.ConnectAsync(listener.LocalEndPoint!, _cut.Token);
         Socket accepted = await listener.AcceptAsync(_cut.Token);
         await using Stream stream = SocketNetwork.TryOpen(accepted, () => isQuiet)!;
-        Task<bool> isOfPool = stream.ReadAsync(new byte[10], _cut.Token).AsTask().ContinueWith(
-            static _ => Thread.CurrentThread.IsThreadPoolThread,
-            _cut.Token,
-            TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default);
+        Task<bool> isOfPool = stream
+            .ReadAsync(new byte[10], _cut.Token)
+            .AsTask()
+            .ContinueWith(
+                static _ => Thread.CurrentThread.IsThreadPoolThread,
+                _cut.Token,
+                TaskContinuationOptions.ExecuteSynchronously,
+                TaskScheduler.Default
+            );
 
         guest.Send([1]);
 
@@ -103,7 +108,7 @@ public sealed class PolledStreamTests : IDisposable
         Assert.False(writing.IsCompleted);
 
         byte[] received = new byte[sent.Length];
-        for (int count = 0; count < received.Length;)
+        for (int count = 0; count < received.Length; )
         {
             int read = await _other.ReceiveAsync(received.AsMemory(count), _cut.Token);
             Assert.NotEqual(0, read);
@@ -145,15 +150,19 @@ public sealed class PolledStreamTests : IDisposable
         // Bound to reserve the port, but not listening.
         using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        IOException refused = await Assert.ThrowsAsync<IOException>(
-            () => network.ConnectAsync(NodeAddress.Parse($"{silent.LocalEndPoint}"), _cut.Token).AsTask());
+        IOException refused = await Assert.ThrowsAsync<IOException>(() =>
+            network.ConnectAsync(NodeAddress.Parse($"{silent.LocalEndPoint}"), _cut.Token).AsTask()
+        );
         Assert.Equal(
             SocketError.ConnectionRefused,
-            Assert.IsType<SocketException>(refused.InnerException).SocketErrorCode);
+            Assert.IsType<SocketException>(refused.InnerException).SocketErrorCode
+        );
 
         silent.Listen(1);
         await using IConnection connection = await network.ConnectAsync(
-            NodeAddress.Parse($"{silent.LocalEndPoint}"), _cut.Token);
+            NodeAddress.Parse($"{silent.LocalEndPoint}"),
+            _cut.Token
+        );
         Assert.Equal($"{silent.LocalEndPoint}", connection.RemoteName);
     }
 }

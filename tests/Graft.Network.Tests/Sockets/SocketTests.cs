@@ -35,7 +35,13 @@ public sealed class SocketTests : IDisposable
     {
         using var certificates = new Certificates();
         TlsOptions? Of(string how, string name) =>
-            how == "plain" ? null : certificates.For(name) with { RequiresClientCertificate = false, AllowsPlain = how == "both" };
+            how == "plain"
+                ? null
+                : certificates.For(name) with
+                {
+                    RequiresClientCertificate = false,
+                    AllowsPlain = how == "both",
+                };
 
         await TalkAsync(Of(first, "node-1"), Of(second, "node-2"));
     }
@@ -49,13 +55,20 @@ public sealed class SocketTests : IDisposable
         TlsOptions both = certificates.For("node-1") with { RequiresClientCertificate = false, AllowsPlain = true };
         await using Endpoint two = await StartAsync(2, policy, both);
 
-        await using CallConnection calls = await OpenAsync(new SocketNetwork(new SocketNetworkOptions { Tls = both }), two);
+        await using CallConnection calls = await OpenAsync(
+            new SocketNetwork(new SocketNetworkOptions { Tls = both }),
+            two
+        );
         Assert.True(calls.Server.Node == new NodeId(2));
 
-        var misled = new SocketNetwork(new SocketNetworkOptions { Tls = both with { AuthorityPath = others.AuthorityPath } });
+        var misled = new SocketNetwork(
+            new SocketNetworkOptions { Tls = both with { AuthorityPath = others.AuthorityPath } }
+        );
         IOException untrusted = await Assert.ThrowsAnyAsync<IOException>(() => OpenAsync(misled, two));
         Assert.Contains("No TLS with", untrusted.Message, StringComparison.Ordinal);
-        Assert.Throws<ArgumentException>(() => new SocketNetwork(new SocketNetworkOptions { Tls = both with { RequiresClientCertificate = true } }));
+        Assert.Throws<ArgumentException>(() =>
+            new SocketNetwork(new SocketNetworkOptions { Tls = both with { RequiresClientCertificate = true } })
+        );
     }
 
     [Fact]
@@ -78,15 +91,18 @@ public sealed class SocketTests : IDisposable
         using var others = new Certificates();
         await using Endpoint two = await StartAsync(2, new TestHost(), certificates.For("node-2"));
 
-        var stranger = new SocketNetwork(new SocketNetworkOptions
-        {
-            Tls = others.For("node-1") with { AuthorityPath = certificates.AuthorityPath },
-        });
+        var stranger = new SocketNetwork(
+            new SocketNetworkOptions { Tls = others.For("node-1") with { AuthorityPath = certificates.AuthorityPath } }
+        );
         await Assert.ThrowsAnyAsync<IOException>(() => OpenAsync(stranger, two));
-        var trusting = new SocketNetwork(new SocketNetworkOptions { Tls = certificates.For("node-3") with { AuthorityPath = others.AuthorityPath } });
+        var trusting = new SocketNetwork(
+            new SocketNetworkOptions { Tls = certificates.For("node-3") with { AuthorityPath = others.AuthorityPath } }
+        );
         await Assert.ThrowsAnyAsync<IOException>(() => OpenAsync(trusting, two));
         await Assert.ThrowsAnyAsync<IOException>(() => OpenAsync(new SocketNetwork(), two));
-        var misled = new SocketNetwork(new SocketNetworkOptions { Tls = certificates.For("node-1") with { ServerName = "elsewhere" } });
+        var misled = new SocketNetwork(
+            new SocketNetworkOptions { Tls = certificates.For("node-1") with { ServerName = "elsewhere" } }
+        );
         await Assert.ThrowsAnyAsync<IOException>(() => OpenAsync(misled, two));
     }
 
@@ -109,7 +125,10 @@ public sealed class SocketTests : IDisposable
         }
 
         await Assert.ThrowsAnyAsync<IOException>(() => OpenAsync(Caller("node-2"), two));
-        Assert.Equal(1, (await before.CallAsync(1, new GroupId(1), default, TimeSpan.FromSeconds(30), _cut.Token)).Status);
+        Assert.Equal(
+            1,
+            (await before.CallAsync(1, new GroupId(1), default, TimeSpan.FromSeconds(30), _cut.Token)).Status
+        );
 
         // Half written, as during a copy.
         await File.WriteAllTextAsync(tls.CertificatePath!, "-----BEGIN CERTIFICATE-----\nMIIB", _cut.Token);
@@ -122,17 +141,18 @@ public sealed class SocketTests : IDisposable
     {
         using var certificates = new Certificates();
         var events = new List<string>();
-        await using Endpoint two = await StartAsync(
-            2, new TestHost(), certificates.For("node-2"), what => events.Add(what.Text));
+        await using Endpoint two = await StartAsync(2, new TestHost(), certificates.For("node-2"), what =>
+            events.Add(what.Text)
+        );
         var network = new SocketNetwork(new SocketNetworkOptions { Tls = certificates.For("node-1") });
         await using CallConnection before = await OpenAsync(network, two);
 
         certificates.WriteWithoutSubject("node-2", "renewed");
 
         await using CallConnection after = await OpenAsync(network, two);
-        Assert.Contains(
-            events,
-            static text => text.Contains("anew: renewed, localhost, 127.0.0.1, until 20", StringComparison.Ordinal));
+        Assert.Contains(events, static text =>
+            text.Contains("anew: renewed, localhost, 127.0.0.1, until 20", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -166,7 +186,11 @@ public sealed class SocketTests : IDisposable
         certificates.WritePacked("node-2", "other", hasKey: false);
 
         await using CallConnection after = await OpenAsync(network, two);
-        Assert.Contains("the certificate of before stays", host.Only(NetworkEventKind.Certificate).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "the certificate of before stays",
+            host.Only(NetworkEventKind.Certificate).Text,
+            StringComparison.Ordinal
+        );
         Assert.Empty(host.Faults);
     }
 
@@ -179,12 +203,17 @@ public sealed class SocketTests : IDisposable
         TlsOptions odd = certificates.For("node-1");
         certificates.WriteWithNames("node-1", [0x30, 0x0A, 0x87, 0x08, 10, 0, 0, 0, 255, 0, 0, 0]);
 
-        await Assert.ThrowsAnyAsync<IOException>(() => OpenAsync(new SocketNetwork(new SocketNetworkOptions { Tls = odd }), two));
+        await Assert.ThrowsAnyAsync<IOException>(() =>
+            OpenAsync(new SocketNetwork(new SocketNetworkOptions { Tls = odd }), two)
+        );
 
         await host.WaitAsync(() => host.Events.Count + host.Faults.Count > 0, _cut.Token);
         host.Only(NetworkEventKind.HelloIncomplete);
         Assert.Empty(host.Faults);
-        await using CallConnection other = await OpenAsync(new SocketNetwork(new SocketNetworkOptions { Tls = certificates.For("node-3") }), two);
+        await using CallConnection other = await OpenAsync(
+            new SocketNetwork(new SocketNetworkOptions { Tls = certificates.For("node-3") }),
+            two
+        );
     }
 
     [Fact]
@@ -201,7 +230,9 @@ public sealed class SocketTests : IDisposable
         using var bound = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         bound.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         var silent = NodeAddress.Parse($"{bound.LocalEndPoint}");
-        IOException nobody = await Assert.ThrowsAsync<IOException>(() => network.ConnectAsync(silent, _cut.Token).AsTask());
+        IOException nobody = await Assert.ThrowsAsync<IOException>(() =>
+            network.ConnectAsync(silent, _cut.Token).AsTask()
+        );
         Assert.StartsWith($"Can't connect to {silent}: ", nobody.Message, StringComparison.Ordinal);
         await listener.DisposeAsync();
         Assert.Null(await listener.AcceptAsync(_cut.Token));
@@ -221,16 +252,29 @@ public sealed class SocketTests : IDisposable
 
         for (ulong i = 1; i <= 500; i++)
         {
-            Assert.True(one.Peer(new NodeId(2))
-                .Send(new GroupId(1), TestNetwork.Append(1, 2, i, 2), TestNetwork.Entries(2, 1000)));
+            Assert.True(
+                one.Peer(new NodeId(2))
+                    .Send(new GroupId(1), TestNetwork.Append(1, 2, i, 2), TestNetwork.Entries(2, 1000))
+            );
             Assert.True(two.Peer(new NodeId(1)).Send(new GroupId(1), TestNetwork.Heartbeat(2, 1, i), []));
         }
 
         await hosts[1].WaitAsync(() => hosts[1].Messages.Count == 500, _cut.Token);
         await hosts[0].WaitAsync(() => hosts[0].Messages.Count == 500, _cut.Token);
-        Assert.Equal(Enumerable.Range(1, 500).Select(i => (ulong)i), hosts[1].Messages.Select(each => each.Message.Entry.Index.Value));
+        Assert.Equal(
+            Enumerable.Range(1, 500).Select(i => (ulong)i),
+            hosts[1].Messages.Select(each => each.Message.Entry.Index.Value)
+        );
         byte[] large = RandomMessages.Bytes(new SeededRandom(3), 1 << 20);
-        CallReply reply = await one.CallAsync(new NodeId(2), 5, new GroupId(1), large, TimeSpan.FromSeconds(30), 1, _cut.Token);
+        CallReply reply = await one.CallAsync(
+            new NodeId(2),
+            5,
+            new GroupId(1),
+            large,
+            TimeSpan.FromSeconds(30),
+            1,
+            _cut.Token
+        );
         Assert.True(large.AsSpan().SequenceEqual(reply.Body.Span));
 
         hosts[0].Judgement = _ => new HelloRefusal(RefusalCode.Unauthorized, 0, 0, "Not you.");
@@ -240,7 +284,12 @@ public sealed class SocketTests : IDisposable
         Assert.All(hosts, host => Assert.Empty(host.Faults));
     }
 
-    private async Task<Endpoint> StartAsync(ulong node, IEndpointHost host, TlsOptions? tls, Action<NetworkEvent>? happened = null)
+    private async Task<Endpoint> StartAsync(
+        ulong node,
+        IEndpointHost host,
+        TlsOptions? tls,
+        Action<NetworkEvent>? happened = null
+    )
     {
         var options = new EndpointOptions
         {
@@ -257,10 +306,17 @@ public sealed class SocketTests : IDisposable
         return endpoint;
     }
 
-    private async Task<CallConnection> OpenAsync(SocketNetwork network, Endpoint endpoint) => await CallConnection.OpenAsync(
-        new CallConnectionOptions { SilenceMax = Patience, HelloTimeout = Patience, ConnectTimeout = Patience },
-        network,
-        endpoint.ListenAddress,
-        TimeProvider.System,
-        _cut.Token);
+    private async Task<CallConnection> OpenAsync(SocketNetwork network, Endpoint endpoint) =>
+        await CallConnection.OpenAsync(
+            new CallConnectionOptions
+            {
+                SilenceMax = Patience,
+                HelloTimeout = Patience,
+                ConnectTimeout = Patience,
+            },
+            network,
+            endpoint.ListenAddress,
+            TimeProvider.System,
+            _cut.Token
+        );
 }

@@ -17,7 +17,11 @@ internal static class Echo
         {
             string text = $"{socket.SubProtocol}: {Encoding.UTF8.GetString(buffer, 0, message.Count)}";
             await socket.SendAsync(
-                Encoding.UTF8.GetBytes(text), WebSocketMessageType.Text, endOfMessage: true, context.RequestAborted);
+                Encoding.UTF8.GetBytes(text),
+                WebSocketMessageType.Text,
+                endOfMessage: true,
+                context.RequestAborted
+            );
         }
 
         await socket.CloseAsync(WebSocketCloseStatus.NormalClosure, null, context.RequestAborted);
@@ -31,7 +35,11 @@ internal static class Echo
         await socket.ConnectAsync(new UriBuilder(address) { Scheme = "ws" }.Uri, cancellation);
         byte[] buffer = new byte[1024];
         await socket.SendAsync(
-            Encoding.UTF8.GetBytes(message), WebSocketMessageType.Text, endOfMessage: true, cancellation);
+            Encoding.UTF8.GetBytes(message),
+            WebSocketMessageType.Text,
+            endOfMessage: true,
+            cancellation
+        );
         WebSocketReceiveResult answer = await socket.ReceiveAsync(buffer, cancellation);
         await socket.CloseAsync(WebSocketCloseStatus.NormalClosure, null, cancellation);
         return Encoding.UTF8.GetString(buffer, 0, answer.Count);

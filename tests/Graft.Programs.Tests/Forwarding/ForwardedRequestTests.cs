@@ -16,15 +16,16 @@ public sealed class ForwardedRequestTests : IAsyncLifetime
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    public async ValueTask InitializeAsync() => _program = await WebProgram.StartAsync(context =>
-    {
-        foreach ((string name, var value) in context.Request.Headers)
+    public async ValueTask InitializeAsync() =>
+        _program = await WebProgram.StartAsync(context =>
         {
-            _seen[name] = value.ToString();
-        }
+            foreach ((string name, var value) in context.Request.Headers)
+            {
+                _seen[name] = value.ToString();
+            }
 
-        return context.WebSockets.IsWebSocketRequest ? Echo.ServeAsync(context) : Task.CompletedTask;
-    });
+            return context.WebSockets.IsWebSocketRequest ? Echo.ServeAsync(context) : Task.CompletedTask;
+        });
 
     public async ValueTask DisposeAsync()
     {
@@ -46,12 +47,18 @@ public sealed class ForwardedRequestTests : IAsyncLifetime
             "X-Forwarded-Port: 443",
             "x-forwarded-host: evil.example",
             "X_Forwarded_For: 203.0.113.9",
-            "Connection: X-Forwarded-Proto");
+            "Connection: X-Forwarded-Proto"
+        );
 
         Assert.Equal(
-            ["Host: shop.example", "X-Forwarded-For: 127.0.0.1", "X-Forwarded-Host: shop.example",
-             "X-Forwarded-Proto: http"],
-            Seen());
+            [
+                "Host: shop.example",
+                "X-Forwarded-For: 127.0.0.1",
+                "X-Forwarded-Host: shop.example",
+                "X-Forwarded-Proto: http",
+            ],
+            Seen()
+        );
         Assert.Empty(_log.Written);
     }
 
@@ -65,13 +72,20 @@ public sealed class ForwardedRequestTests : IAsyncLifetime
             "X-Forwarded-Proto: https",
             "X-Forwarded-Host: www.example",
             "X-Forwarded-Port: 443",
-            "X-Real-IP: 203.0.113.9");
+            "X-Real-IP: 203.0.113.9"
+        );
 
         Assert.Equal(
-            ["Host: shop.example", "X-Forwarded-For: 198.51.100.7, 203.0.113.9, 127.0.0.1",
-             "X-Forwarded-Host: www.example", "X-Forwarded-Port: 443", "X-Forwarded-Proto: https",
-             "X-Real-IP: 203.0.113.9"],
-            Seen());
+            [
+                "Host: shop.example",
+                "X-Forwarded-For: 198.51.100.7, 203.0.113.9, 127.0.0.1",
+                "X-Forwarded-Host: www.example",
+                "X-Forwarded-Port: 443",
+                "X-Forwarded-Proto: https",
+                "X-Real-IP: 203.0.113.9",
+            ],
+            Seen()
+        );
         Assert.Empty(_log.Written);
     }
 
@@ -83,9 +97,14 @@ public sealed class ForwardedRequestTests : IAsyncLifetime
         await AskAsync("X-Forwarded-Proto: https");
 
         Assert.Equal(
-            ["Host: shop.example", "X-Forwarded-For: 127.0.0.1", "X-Forwarded-Host: shop.example",
-             "X-Forwarded-Proto: https"],
-            Seen());
+            [
+                "Host: shop.example",
+                "X-Forwarded-For: 127.0.0.1",
+                "X-Forwarded-Host: shop.example",
+                "X-Forwarded-Proto: https",
+            ],
+            Seen()
+        );
     }
 
     [Fact]
@@ -97,12 +116,18 @@ public sealed class ForwardedRequestTests : IAsyncLifetime
             "X-Forwarded-For: 203.0.113.9",
             "X-Forwarded-Proto: https",
             "X_Forwarded_For: 10.0.0.1",
-            "Forwarded: for=10.0.0.1;proto=http");
+            "Forwarded: for=10.0.0.1;proto=http"
+        );
 
         Assert.Equal(
-            ["Host: shop.example", "X-Forwarded-For: 203.0.113.9, 127.0.0.1", "X-Forwarded-Host: shop.example",
-             "X-Forwarded-Proto: https"],
-            Seen());
+            [
+                "Host: shop.example",
+                "X-Forwarded-For: 203.0.113.9, 127.0.0.1",
+                "X-Forwarded-Host: shop.example",
+                "X-Forwarded-Proto: https",
+            ],
+            Seen()
+        );
     }
 
     [Fact]
@@ -113,7 +138,9 @@ public sealed class ForwardedRequestTests : IAsyncLifetime
         await AskAsync("Forwarded: for=203.0.113.9;proto=https;host=shop.example");
 
         Assert.Equal(
-            ["Forwarded: for=203.0.113.9;proto=https;host=shop.example, for=127.0.0.1", "Host: shop.example"], Seen());
+            ["Forwarded: for=203.0.113.9;proto=https;host=shop.example, for=127.0.0.1", "Host: shop.example"],
+            Seen()
+        );
     }
 
     [Fact]
@@ -149,7 +176,8 @@ public sealed class ForwardedRequestTests : IAsyncLifetime
             TrustedProxies.Parse(proxies),
             _place.Place,
             _log,
-            Cancellation);
+            Cancellation
+        );
         return $"http://127.0.0.1:{_door.Port}";
     }
 

@@ -9,10 +9,14 @@ namespace Graft.Programs.Tests;
 public sealed class HttpProxyTests : IAsyncLifetime
 {
     private readonly TestPlace _place = new();
-    private readonly HttpClient _caller = new(new SocketsHttpHandler
-    {
-        UseProxy = false, AllowAutoRedirect = false, Expect100ContinueTimeout = Timeout.InfiniteTimeSpan,
-    });
+    private readonly HttpClient _caller = new(
+        new SocketsHttpHandler
+        {
+            UseProxy = false,
+            AllowAutoRedirect = false,
+            Expect100ContinueTimeout = Timeout.InfiniteTimeSpan,
+        }
+    );
 
     private readonly List<IAsyncDisposable> _parts = [];
 
@@ -37,7 +41,8 @@ public sealed class HttpProxyTests : IAsyncLifetime
         string seen = "";
         string door = await OpenAsync(async context =>
         {
-            seen = $"{context.Request.Method} {context.Features.Get<IHttpRequestFeature>()!.RawTarget} "
+            seen =
+                $"{context.Request.Method} {context.Features.Get<IHttpRequestFeature>()!.RawTarget} "
                 + $"{context.Request.Host} {context.Request.Headers["X-Own"]} "
                 + await new StreamReader(context.Request.Body).ReadToEndAsync(Cancellation);
             context.Response.StatusCode = 418;
@@ -47,10 +52,10 @@ public sealed class HttpProxyTests : IAsyncLifetime
         });
 
         const string Target = "/a%2Fb/../c%20d//?q=%41&x";
-        using var request = new HttpRequestMessage(HttpMethod.Patch, new Uri(door + Target, new UriCreationOptions
-        {
-            DangerousDisablePathAndQueryCanonicalization = true,
-        }));
+        using var request = new HttpRequestMessage(
+            HttpMethod.Patch,
+            new Uri(door + Target, new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true })
+        );
         request.Headers.Host = "shop.example:8000";
         request.Headers.Add("X-Own", "value");
         request.Content = new StringContent("body");
@@ -93,7 +98,7 @@ public sealed class HttpProxyTests : IAsyncLifetime
         string door = await OpenAsync(async context =>
         {
             byte[] buffer = new byte[1 << 16];
-            for (int count; (count = await context.Request.Body.ReadAsync(buffer, Cancellation)) > 0;)
+            for (int count; (count = await context.Request.Body.ReadAsync(buffer, Cancellation)) > 0; )
             {
                 total += count;
                 heard.TrySetResult();
@@ -156,7 +161,8 @@ public sealed class HttpProxyTests : IAsyncLifetime
 
         Assert.Equal(
             (HttpStatusCode.RequestEntityTooLarge, "too large"),
-            (answer.StatusCode, await answer.Content.ReadAsStringAsync(Cancellation)));
+            (answer.StatusCode, await answer.Content.ReadAsStringAsync(Cancellation))
+        );
     }
 
     [Fact]
@@ -164,7 +170,8 @@ public sealed class HttpProxyTests : IAsyncLifetime
     {
         string seen = "";
         string door = await OpenAsync(async context =>
-            seen = await new StreamReader(context.Request.Body).ReadToEndAsync(Cancellation));
+            seen = await new StreamReader(context.Request.Body).ReadToEndAsync(Cancellation)
+        );
         using var request = new HttpRequestMessage(HttpMethod.Put, door) { Content = new StringContent("wanted") };
         request.Headers.ExpectContinue = true;
 
@@ -185,7 +192,8 @@ public sealed class HttpProxyTests : IAsyncLifetime
     public async Task A_request_waits_for_a_program_that_is_being_started()
     {
         string door = await OpenAsync(static context =>
-            context.Request.Body.CopyToAsync(context.Response.Body, context.RequestAborted));
+            context.Request.Body.CopyToAsync(context.Response.Body, context.RequestAborted)
+        );
         _place.SetUp(isUp: false);
 
         Task<HttpResponseMessage> asked = _caller.PostAsync(new Uri(door), new StringContent("once"), Cancellation);
@@ -212,7 +220,8 @@ public sealed class HttpProxyTests : IAsyncLifetime
         Assert.Equal(TimeSpan.FromSeconds(5), answer.Headers.RetryAfter?.Delta);
         Assert.Equal(
             "The program isn't up: nobody has answered for 30 seconds.\n",
-            await answer.Content.ReadAsStringAsync(Cancellation));
+            await answer.Content.ReadAsStringAsync(Cancellation)
+        );
     }
 
     [Theory]
@@ -238,7 +247,8 @@ public sealed class HttpProxyTests : IAsyncLifetime
         Assert.EndsWith(
             "It may have had an effect.\n",
             await answer.Content.ReadAsStringAsync(Cancellation),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -263,9 +273,9 @@ public sealed class HttpProxyTests : IAsyncLifetime
 
         foreach (ForwardMode mode in Enum.GetValues<ForwardMode>())
         {
-            IOException refused = await Assert.ThrowsAsync<IOException>(
-                () => AppProxy.OpenAsync(
-                    rule, mode, TrustedProxies.None, _place.Place, logger: null, Cancellation));
+            IOException refused = await Assert.ThrowsAsync<IOException>(() =>
+                AppProxy.OpenAsync(rule, mode, TrustedProxies.None, _place.Place, logger: null, Cancellation)
+            );
 
             Assert.StartsWith($"Can't listen for {rule}: ", refused.Message, StringComparison.Ordinal);
         }
@@ -287,7 +297,8 @@ public sealed class HttpProxyTests : IAsyncLifetime
             _place.Place,
             logger: null,
             time ?? TimeProvider.System,
-            Cancellation);
+            Cancellation
+        );
         _parts.Add(door);
         return $"http://127.0.0.1:{door.Port}";
     }

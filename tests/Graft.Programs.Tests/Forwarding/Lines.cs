@@ -17,5 +17,6 @@ internal sealed class Lines : ILogger
         EventId eventId,
         TState state,
         Exception? exception,
-        Func<TState, Exception?, string> formatter) => Written.Add($"{logLevel} {formatter(state, exception)}");
+        Func<TState, Exception?, string> formatter
+    ) => Written.Add($"{logLevel} {formatter(state, exception)}");
 }

@@ -8,7 +8,11 @@ public sealed class ListenRuleTests
     [InlineData("[::]:80=3000", "::", 80, 3000)]
     [InlineData(":0=1", null, 0, 1)]
     public void A_rule_names_an_address_a_port_and_the_port_of_the_program(
-        string text, string? address, int port, int programPort)
+        string text,
+        string? address,
+        int port,
+        int programPort
+    )
     {
         ListenRule rule = ListenRule.Parse(text);
 

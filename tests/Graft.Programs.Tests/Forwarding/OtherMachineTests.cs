@@ -47,17 +47,22 @@ public sealed class OtherMachineTests : IAsyncLifetime
     {
         using var certificates = new Certificates();
         TlsOptions? tls = hasTls ? certificates.For("node") : null;
-        WebProgram program = await StartProgramAsync(static context => context.WebSockets.IsWebSocketRequest
-            ? Echo.ServeAsync(context)
-            : context.Request.Body.CopyToAsync(context.Response.Body, context.RequestAborted));
+        WebProgram program = await StartProgramAsync(static context =>
+            context.WebSockets.IsWebSocketRequest
+                ? Echo.ServeAsync(context)
+                : context.Request.Body.CopyToAsync(context.Response.Body, context.RequestAborted)
+        );
         GraftServer server = await StartServerAsync(program.Port, tls);
         string door = await OpenAsync(server, program.Port, Credential.OfSecret(_secret), tls);
 
         byte[] body = RandomNumberGenerator.GetBytes(3 << 20);
         for (int i = 0; i < 3; i++)
         {
-            using HttpResponseMessage answer =
-                await _caller.PostAsync(new Uri(door), new ByteArrayContent(body), Cancellation);
+            using HttpResponseMessage answer = await _caller.PostAsync(
+                new Uri(door),
+                new ByteArrayContent(body),
+                Cancellation
+            );
             Assert.Equal(body, await answer.Content.ReadAsByteArrayAsync(Cancellation));
         }
 
@@ -124,7 +129,10 @@ public sealed class OtherMachineTests : IAsyncLifetime
         Assert.Contains("401", await RefuseAsync(server, program.Port, credential: null), StringComparison.Ordinal);
         string other = Convert.ToHexString(RandomNumberGenerator.GetBytes(32));
         Assert.Contains(
-            "401", await RefuseAsync(server, program.Port, Credential.OfSecret(other)), StringComparison.Ordinal);
+            "401",
+            await RefuseAsync(server, program.Port, Credential.OfSecret(other)),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -134,11 +142,15 @@ public sealed class OtherMachineTests : IAsyncLifetime
         (string token, string id, Verifier verifier) = Credential.NewToken();
         var rights = AccountRights.None with { IsAdministrator = true };
         await ChangeAsync(server, list => new AccountChange.Put(list.Revision, "ada", rights, verifier));
-        await ChangeAsync(
-            server, list => new AccountChange.AddToken(list.Revision, new AccountToken(id, "ada", "", null, verifier)));
+        await ChangeAsync(server, list => new AccountChange.AddToken(
+            list.Revision,
+            new AccountToken(id, "ada", "", null, verifier)
+        ));
 
         using var request = new HttpRequestMessage(
-            HttpMethod.Get, $"http://{server.Address}{MachineDialer.Path}?port=1");
+            HttpMethod.Get,
+            $"http://{server.Address}{MachineDialer.Path}?port=1"
+        );
         request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
         using HttpResponseMessage answer = await _caller.SendAsync(request, Cancellation);
 
@@ -185,7 +197,9 @@ public sealed class OtherMachineTests : IAsyncLifetime
         await there.DisposeAsync();
         _parts.Remove(there);
         await using WebProgram here = await WebProgram.StartAsync(
-            static context => context.Response.WriteAsync("here", context.RequestAborted), there.Port);
+            static context => context.Response.WriteAsync("here", context.RequestAborted),
+            there.Port
+        );
         _callers[0].Elect(TestPlace.Here);
 
         using HttpResponseMessage lost = await first;
@@ -224,15 +238,17 @@ public sealed class OtherMachineTests : IAsyncLifetime
                     return [_place.RouteFor([rule])];
                 },
             },
-            Cancellation);
+            Cancellation
+        );
         _parts.Add(server);
         return server;
     }
 
     private static async Task ChangeAsync(GraftServer server, Func<AccountList, AccountChange> change)
     {
-        WriteResult written = await server.Node.Group().WriteAsync(
-            SqlWire.Encode(change(server.Database.Machine.Accounts)), default, Cancellation);
+        WriteResult written = await server
+            .Node.Group()
+            .WriteAsync(SqlWire.Encode(change(server.Database.Machine.Accounts)), default, Cancellation);
         Assert.Null(SqlWire.DecodeAnswer(written.Answer).Refusal);
     }
 
@@ -246,7 +262,11 @@ public sealed class OtherMachineTests : IAsyncLifetime
     }
 
     private async Task<string> OpenAsync(
-        GraftServer server, int programPort, Credential? credential, TlsOptions? tls = null)
+        GraftServer server,
+        int programPort,
+        Credential? credential,
+        TlsOptions? tls = null
+    )
     {
         AppProxy door = await AppProxy.OpenAsync(
             new ListenRule(IPAddress.Loopback, 0, programPort),
@@ -254,7 +274,8 @@ public sealed class OtherMachineTests : IAsyncLifetime
             TrustedProxies.None,
             NewCaller(server, credential, tls).Place,
             logger: null,
-            Cancellation);
+            Cancellation
+        );
         _parts.Add(door);
         return $"http://127.0.0.1:{door.Port}";
     }
@@ -262,7 +283,10 @@ public sealed class OtherMachineTests : IAsyncLifetime
     private static async Task<string> RefuseAsync(GraftServer server, int port, Credential? credential)
     {
         using var dialer = new MachineDialer(new SocketNetwork(), () => credential);
-        return (await Assert.ThrowsAsync<IOException>(
-            async () => await dialer.ConnectAsync(server.Address, port, Cancellation))).Message;
+        return (
+            await Assert.ThrowsAsync<IOException>(async () =>
+                await dialer.ConnectAsync(server.Address, port, Cancellation)
+            )
+        ).Message;
     }
 }

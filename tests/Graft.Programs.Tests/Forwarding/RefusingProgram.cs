@@ -34,7 +34,8 @@ internal sealed class RefusingProgram : IAsyncDisposable
                 await stream.ReadExactlyAsync(new byte[4], CancellationToken.None);
                 await stream.WriteAsync(
                     "HTTP/1.1 413 Too Large\r\nContent-Length: 9\r\nConnection: close\r\n\r\ntoo large"u8.ToArray(),
-                    CancellationToken.None);
+                    CancellationToken.None
+                );
             }
         }
         catch (Exception closed) when (closed is SocketException or ObjectDisposedException)

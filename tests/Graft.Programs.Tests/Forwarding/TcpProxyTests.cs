@@ -37,7 +37,8 @@ public sealed class TcpProxyTests : IDisposable
         Assert.StartsWith(
             $"Warning The program behind 127.0.0.1:0={ProgramPort} can't see who calls",
             line,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -59,18 +60,25 @@ public sealed class TcpProxyTests : IDisposable
     [InlineData("2001:db8::9", "2001:db8::1", "PROXY TCP6 2001:db8::9 2001:db8::1 5 80\r\n")]
     [InlineData("fe80::9%3", "fe80::1%3", "PROXY TCP6 fe80::9 fe80::1 5 80\r\n")]
     public void Addresses_follow_the_PROXY_protocol(string caller, string called, string expected) =>
-        Assert.Equal(expected, TcpProxy.BuildProxyHeader(
-            new IPEndPoint(IPAddress.Parse(caller), 5), new IPEndPoint(IPAddress.Parse(called), 80)));
+        Assert.Equal(
+            expected,
+            TcpProxy.BuildProxyHeader(
+                new IPEndPoint(IPAddress.Parse(caller), 5),
+                new IPEndPoint(IPAddress.Parse(called), 80)
+            )
+        );
 
     private int ProgramPort => ((IPEndPoint)_program.LocalEndpoint).Port;
 
-    private Task<AppProxy> OpenAsync(ForwardMode mode) => AppProxy.OpenAsync(
-        new ListenRule(IPAddress.Loopback, 0, ProgramPort),
-        mode,
-        TrustedProxies.None,
-        _place.Place,
-        _log,
-        Cancellation);
+    private Task<AppProxy> OpenAsync(ForwardMode mode) =>
+        AppProxy.OpenAsync(
+            new ListenRule(IPAddress.Loopback, 0, ProgramPort),
+            mode,
+            TrustedProxies.None,
+            _place.Place,
+            _log,
+            Cancellation
+        );
 
     // Sends the text and half-closes the connection. The application then echoes everything that it received.
     private async Task<string> TalkAsync(TcpClient caller, string text)

@@ -15,13 +15,15 @@ internal sealed class TestPlace : IDisposable
 
     /// <param name="there">The other node's address, or null if there is none.</param>
     /// <param name="dialer">Connects to the other node.</param>
-    internal TestPlace(NodeAddress? there = null, MachineDialer? dialer = null) => Place = new AppLocator(
-        Here,
-        () => _leader,
-        IsUp,
-        node => ValueTask.FromResult(node == There ? there : null),
-        dialer ?? new MachineDialer(new SocketNetwork(), static () => null),
-        TimeProvider.System);
+    internal TestPlace(NodeAddress? there = null, MachineDialer? dialer = null) =>
+        Place = new AppLocator(
+            Here,
+            () => _leader,
+            IsUp,
+            node => ValueTask.FromResult(node == There ? there : null),
+            dialer ?? new MachineDialer(new SocketNetwork(), static () => null),
+            TimeProvider.System
+        );
 
     internal AppLocator Place { get; }
 

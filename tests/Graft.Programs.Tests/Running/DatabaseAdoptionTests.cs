@@ -24,8 +24,9 @@ public sealed class DatabaseAdoptionTests
     [InlineData("Upgrade Graft there", "-new.db", "", "+new.db")]
     public void The_program_waits_for_a_machine_that_may_have_the_added_database(string why, params string[] machines)
     {
-        IOException waits = Assert.Throws<IOException>(
-            () => DatabaseAdoption.ChooseLater("new.db", Read(machines), lastRun: 3));
+        IOException waits = Assert.Throws<IOException>(() =>
+            DatabaseAdoption.ChooseLater("new.db", Read(machines), lastRun: 3)
+        );
 
         Assert.Contains(why, waits.Message, StringComparison.Ordinal);
     }
@@ -45,12 +46,23 @@ public sealed class DatabaseAdoptionTests
         Assert.Equal("m2", DatabaseAdoption.ChooseAtFirstStart("a.db", Read("-a.db", "", "+a.db"))?.Address);
 
     private static MachineFiles[] Read(params string[] machines) =>
-    [
-        .. machines.Select(static (databases, at) => new MachineFiles(
-            $"m{at + 1}",
-            new NodeId((ulong)at + 1),
-            databases == "?" ? null : NodeVitals.TryRead(
-                new NodeVitals { HasProgramFile = true, ProgramDatabases = databases, ProgramLastRun = at + 1 }
-                    .Encode()))),
-    ];
+        [
+            .. machines.Select(
+                static (databases, at) =>
+                    new MachineFiles(
+                        $"m{at + 1}",
+                        new NodeId((ulong)at + 1),
+                        databases == "?"
+                            ? null
+                            : NodeVitals.TryRead(
+                                new NodeVitals
+                                {
+                                    HasProgramFile = true,
+                                    ProgramDatabases = databases,
+                                    ProgramLastRun = at + 1,
+                                }.Encode()
+                            )
+                    )
+            ),
+        ];
 }

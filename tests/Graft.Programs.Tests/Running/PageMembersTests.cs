@@ -16,5 +16,6 @@ public sealed class PageMembersTests
         Assert.StartsWith(
             "1 of 3 machines lacks the program's database, or part of it.",
             PageMembers.DescribeMissing(Cluster, Membership.Of(1, 2)),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 }

@@ -16,8 +16,11 @@ public sealed class ProgramFilesTests : IAsyncLifetime
     private MachineBoot _boot = new(new Guid(1, 0, 0, new byte[8]), DateTimeOffset.UnixEpoch);
     private ulong _length;
 
-    public ProgramFilesTests() => _machine = new PageStateMachine(
-        new PageOptions { Directory = Path.Join(_folder.FullName, "pages"), Inline = true }, TimeProvider.System);
+    public ProgramFilesTests() =>
+        _machine = new PageStateMachine(
+            new PageOptions { Directory = Path.Join(_folder.FullName, "pages"), Inline = true },
+            TimeProvider.System
+        );
 
     private string FilePath => Path.Join(_folder.FullName, "shop.db");
 
@@ -180,13 +183,16 @@ public sealed class ProgramFilesTests : IAsyncLifetime
     {
         Assert.SkipUnless(
             OperatingSystem.IsLinux() && RuntimeInformation.OSArchitecture == Architecture.X64,
-            "graft run needs Linux on x64.");
+            "graft run needs Linux on x64."
+        );
         await CommitAsync();
         Make(Open());
         Write(FilePath, "torn");
         Write(FilePath + "-wal", "torn too");
         _boot = new MachineBoot(
-            new Guid(2, 0, 0, new byte[8]), isTouched ? DateTimeOffset.MinValue : DateTimeOffset.MaxValue);
+            new Guid(2, 0, 0, new byte[8]),
+            isTouched ? DateTimeOffset.MinValue : DateTimeOffset.MaxValue
+        );
 
         Make(Open());
 
@@ -299,7 +305,8 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         batch.Add(Transaction.Encode(PageCommandKind.Commit, run, "shop.db", 1, 0, 1, [(1, page)]), At(++_length));
         await _machine.ApplyAsync(batch);
         await _machine.CommitAsync(
-            new StateCommit(new EntryId(new Term(1), new LogIndex(_length)), [], ReplacesRows: false));
+            new StateCommit(new EntryId(new Term(1), new LogIndex(_length)), [], ReplacesRows: false)
+        );
         return page;
     }
 

@@ -50,7 +50,8 @@ public sealed class HranaBalancerTests : IAsyncLifetime
         Assert.StartsWith(
             "200 ",
             await _servers[0].Client.PostAsync("/api/v1/members", $$"""{"remove":["{{id}}"]}"""),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
         Assert.Equal("", await RunAsync("INSERT INTO t VALUES (3)"));
         Assert.Equal("3", await RunAsync("SELECT count(*) FROM t"));
@@ -81,8 +82,9 @@ public sealed class HranaBalancerTests : IAsyncLifetime
         await RunAsync("CREATE TABLE t(a)");
         await RunAsync("BEGIN");
         await RunAsync("INSERT INTO t VALUES (1)");
-        SqliteServer owner = _servers.Single(server => _baton!.StartsWith(
-            $"{server.Server.Node.Id.Value:x}.", StringComparison.Ordinal));
+        SqliteServer owner = _servers.Single(server =>
+            _baton!.StartsWith($"{server.Server.Node.Id.Value:x}.", StringComparison.Ordinal)
+        );
         _servers.Remove(owner);
         await owner.DisposeAsync();
 
@@ -105,7 +107,10 @@ public sealed class HranaBalancerTests : IAsyncLifetime
         using var content = new StringContent(body);
 
         using HttpResponseMessage response = await _client.PostAsync(
-            new Uri(_address, path), content, TestContext.Current.CancellationToken);
+            new Uri(_address, path),
+            content,
+            TestContext.Current.CancellationToken
+        );
 
         string text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
@@ -122,8 +127,9 @@ public sealed class HranaBalancerTests : IAsyncLifetime
         Assert.Equal("1", await RunAsync("SELECT last_insert_rowid()"));
 
         _baton = (string?)await ReadCursorAsync("INSERT INTO t VALUES (2) RETURNING a");
-        SqliteServer owner = _servers.Single(server => _baton!.StartsWith(
-            $"{server.Server.Node.Id.Value:x}.", StringComparison.Ordinal));
+        SqliteServer owner = _servers.Single(server =>
+            _baton!.StartsWith($"{server.Server.Node.Id.Value:x}.", StringComparison.Ordinal)
+        );
         _servers.Remove(owner);
         await owner.DisposeAsync();
 
@@ -154,43 +160,57 @@ public sealed class HranaBalancerTests : IAsyncLifetime
     {
         using var content = new StringContent(Cursor(sql, _baton));
         using HttpResponseMessage response = await _client.PostAsync(
-            new Uri(_address, "/v3/cursor"), content, TestContext.Current.CancellationToken);
+            new Uri(_address, "/v3/cursor"),
+            content,
+            TestContext.Current.CancellationToken
+        );
         string text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
         return JsonNode.Parse(text.Split('\n')[0])!["baton"];
     }
 
-    private static string Cursor(string sql, string? baton) => new JsonObject
-    {
-        ["baton"] = baton,
-        ["batch"] = new JsonObject
+    private static string Cursor(string sql, string? baton) =>
+        new JsonObject
         {
-            ["steps"] = new JsonArray(new JsonObject { ["stmt"] = new JsonObject { ["sql"] = sql } }),
-        },
-    }.ToJsonString();
+            ["baton"] = baton,
+            ["batch"] = new JsonObject
+            {
+                ["steps"] = new JsonArray(new JsonObject { ["stmt"] = new JsonObject { ["sql"] = sql } }),
+            },
+        }.ToJsonString();
 
-    private static string Pipeline(string sql, string? baton) => new JsonObject
-    {
-        ["baton"] = baton,
-        ["requests"] = new JsonArray(new JsonObject
+    private static string Pipeline(string sql, string? baton) =>
+        new JsonObject
         {
-            ["type"] = "execute",
-            ["stmt"] = new JsonObject { ["sql"] = sql },
-        }),
-    }.ToJsonString();
+            ["baton"] = baton,
+            ["requests"] = new JsonArray(
+                new JsonObject
+                {
+                    ["type"] = "execute",
+                    ["stmt"] = new JsonObject { ["sql"] = sql },
+                }
+            ),
+        }.ToJsonString();
 
     private static string RowOf(JsonNode answer)
     {
         JsonNode first = answer["results"]![0]!;
         return (string?)first["error"]?["code"]
-            ?? string.Join(',', first["response"]!["result"]!["rows"]!.AsArray()
-                .SelectMany(static row => row!.AsArray().Select(static value => (string?)value!["value"])));
+            ?? string.Join(
+                ',',
+                first["response"]!["result"]!["rows"]!
+                    .AsArray()
+                    .SelectMany(static row => row!.AsArray().Select(static value => (string?)value!["value"]))
+            );
     }
 
     private async Task<JsonNode> PostAsync(string body)
     {
         using var content = new StringContent(body);
         using HttpResponseMessage response = await _client.PostAsync(
-            new Uri(_address, "/v2/pipeline"), content, TestContext.Current.CancellationToken);
+            new Uri(_address, "/v2/pipeline"),
+            content,
+            TestContext.Current.CancellationToken
+        );
         return JsonNode.Parse(await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken))!;
     }
 
@@ -200,7 +220,9 @@ public sealed class HranaBalancerTests : IAsyncLifetime
         private int _next;
 
         protected override Task<HttpResponseMessage> SendAsync(
-            HttpRequestMessage request, CancellationToken cancellationToken)
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             Assert.Equal(Balancer.Authority, request.RequestUri!.Authority);
             SqliteServer server = servers[_next++ % servers.Count];

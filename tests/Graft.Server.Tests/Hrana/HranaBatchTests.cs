@@ -17,16 +17,19 @@ public sealed class HranaBatchTests : IAsyncDisposable
     [InlineData(
         "BEGIN IMMEDIATE | 0:INSERT 1 | 1:INSERT 2 | 2:COMMIT | !3:ROLLBACK",
         "as one: INSERT 1; INSERT 2",
-        "ok ok ok ok -")]
+        "ok ok ok ok -"
+    )]
     [InlineData("BEGIN | 0&:INSERT 1 | 1&:COMMIT | !2:ROLLBACK", "as one: INSERT 1", "ok ok ok -")]
     [InlineData(
         "BEGIN | 0:INSERT 1 | 1:FAIL | 2:INSERT 3 | 3:COMMIT | !4:ROLLBACK",
         "as one: INSERT 1; FAIL; INSERT 3",
-        "ok ok SQLITE_CONSTRAINT - - ok")]
+        "ok ok SQLITE_CONSTRAINT - - ok"
+    )]
     [InlineData(
         "PRAGMA foreign_keys=off | BEGIN | 1:DROP x | 2:COMMIT | !3:ROLLBACK | PRAGMA foreign_keys=on",
         "as one: PRAGMA foreign_keys=OFF; DROP x",
-        "ok ok ok ok - ok")]
+        "ok ok ok ok - ok"
+    )]
     [InlineData("BEGIN | 0:COMMIT | !1:ROLLBACK", "", "ok ok -")]
     public async Task A_whole_transaction_is_one_request(string steps, string calls, string outcomes)
     {
@@ -41,17 +44,23 @@ public sealed class HranaBatchTests : IAsyncDisposable
     [InlineData(
         "BEGIN TRANSACTION READONLY | 0:INSERT 1 | 1:COMMIT | !2:ROLLBACK",
         "BEGIN TRANSACTION READONLY | INSERT 1 | COMMIT",
-        "ok ok ok -")]
+        "ok ok ok -"
+    )]
     [InlineData(
         "BEGIN | 0:INSERT 1 | 1:ROLLBACK | 2&:INSERT 2 | 3&:COMMIT | !4:ROLLBACK",
         "BEGIN | INSERT 1 | ROLLBACK | ROLLBACK",
-        "ok ok ok - - ok")]
+        "ok ok ok - - ok"
+    )]
     [InlineData(
         "FAIL | 0:INSERT 1 | !0:INSERT 2 | x0:INSERT 3 | x1:INSERT 4",
         "FAIL | INSERT 2 | INSERT 3",
-        "SQLITE_CONSTRAINT - ok ok -")]
+        "SQLITE_CONSTRAINT - ok ok -"
+    )]
     public async Task Other_batches_run_step_by_step_as_their_conditions_say(
-        string steps, string calls, string outcomes)
+        string steps,
+        string calls,
+        string outcomes
+    )
     {
         Assert.Equal(outcomes, await RunAsync(steps));
         Assert.Equal(calls, string.Join(" | ", _connection.Calls));
@@ -80,8 +89,13 @@ public sealed class HranaBatchTests : IAsyncDisposable
     public async Task A_cursor_begins_and_ends_each_step_that_runs(string steps, string entries)
     {
         List<string> seen = [];
-        await foreach (HranaEntry entry in HranaBatch.StreamAsync(
-            _connection, [.. steps.Split(" | ").Select(Read)], TestContext.Current.CancellationToken))
+        await foreach (
+            HranaEntry entry in HranaBatch.StreamAsync(
+                _connection,
+                [.. steps.Split(" | ").Select(Read)],
+                TestContext.Current.CancellationToken
+            )
+        )
         {
             seen.Add($"{entry.Step}{(entry.Outcome.Error is null ? "" : "!")}");
         }
@@ -93,8 +107,14 @@ public sealed class HranaBatchTests : IAsyncDisposable
     {
         List<string> outcomes = [];
         HranaStep[] read = [.. steps.Split(" | ").Select(Read)];
-        await foreach (StepOutcome outcome in HranaBatch.RunAsync(
-            _connection, read, static () => false, TestContext.Current.CancellationToken))
+        await foreach (
+            StepOutcome outcome in HranaBatch.RunAsync(
+                _connection,
+                read,
+                static () => false,
+                TestContext.Current.CancellationToken
+            )
+        )
         {
             outcomes.Add(outcome.Error?.Code ?? (outcome.Result is null ? "-" : "ok"));
         }
@@ -109,7 +129,11 @@ public sealed class HranaBatchTests : IAsyncDisposable
         string[] parts = step.Split(':');
         string when = parts.Length > 1 ? parts[0] : "";
         var statement = new HranaStatement(
-            new HranaText(Encoding.UTF8.GetBytes(parts[^1]), null), [], [], WantsRows: true);
+            new HranaText(Encoding.UTF8.GetBytes(parts[^1]), null),
+            [],
+            [],
+            WantsRows: true
+        );
         long number = when.Length > 0 ? when.First(char.IsAsciiDigit) - '0' : 0;
         var succeeded = new HranaCondition.Ok(number);
         return new HranaStep(
@@ -118,10 +142,13 @@ public sealed class HranaBatchTests : IAsyncDisposable
                 "" => null,
                 ['!', ..] => new HranaCondition.Not(succeeded),
                 ['x', ..] => new HranaCondition.Error(number),
-                [.., '&'] =>
-                    new HranaCondition.And([succeeded, new HranaCondition.Not(new HranaCondition.IsAutocommit())]),
+                [.., '&'] => new HranaCondition.And([
+                    succeeded,
+                    new HranaCondition.Not(new HranaCondition.IsAutocommit()),
+                ]),
                 _ => succeeded,
             },
-            statement);
+            statement
+        );
     }
 }

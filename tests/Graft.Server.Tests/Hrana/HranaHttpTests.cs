@@ -31,8 +31,10 @@ public sealed class HranaHttpTests : IAsyncLifetime
 
         JsonNode result = await ExecuteAsync("SELECT ?, ?, ?, ?, ?", Sent);
 
-        Assert.True(JsonNode.DeepEquals(
-            JsonNode.Parse(Sent), result["response"]!["result"]!["rows"]![0]), result.ToJsonString());
+        Assert.True(
+            JsonNode.DeepEquals(JsonNode.Parse(Sent), result["response"]!["result"]!["rows"]![0]),
+            result.ToJsonString()
+        );
     }
 
     [Fact]
@@ -45,7 +47,8 @@ public sealed class HranaHttpTests : IAsyncLifetime
 
         Assert.Equal(
             """{"cols":[],"rows":[],"affected_row_count":2,"last_insert_rowid":"3","rows_written":2}""",
-            result["response"]!["result"]!.ToJsonString());
+            result["response"]!["result"]!.ToJsonString()
+        );
     }
 
     /// <summary>libSQL's clients expect the codes of libSQL's own server, which has no extended codes.</summary>
@@ -58,8 +61,9 @@ public sealed class HranaHttpTests : IAsyncLifetime
 
         Assert.Equal(
             """{"message":"UNIQUE constraint failed: t.a","code":"SQLITE_CONSTRAINT","""
-            + "\"extended_code\":\"SQLITE_CONSTRAINT_UNIQUE\"}",
-            result["error"]?.ToJsonString());
+                + "\"extended_code\":\"SQLITE_CONSTRAINT_UNIQUE\"}",
+            result["error"]?.ToJsonString()
+        );
     }
 
     [Fact]
@@ -68,13 +72,15 @@ public sealed class HranaHttpTests : IAsyncLifetime
         await ExecuteAsync("CREATE TABLE t(a INTEGER, b TEXT)");
 
         JsonNode result = await AskAsync(
-            """{"type":"describe","sql":"INSERT INTO t VALUES (?2, :b) RETURNING b, a+1 AS c"}""");
+            """{"type":"describe","sql":"INSERT INTO t VALUES (?2, :b) RETURNING b, a+1 AS c"}"""
+        );
 
         Assert.Equal(
             """{"params":[{"name":null},{"name":"?2"},{"name":":b"}],"""
-            + "\"cols\":[{\"name\":\"b\",\"decltype\":\"TEXT\"},{\"name\":\"c\",\"decltype\":null}],"
-            + "\"is_explain\":false,\"is_readonly\":false}",
-            result["response"]!["result"]!.ToJsonString());
+                + "\"cols\":[{\"name\":\"b\",\"decltype\":\"TEXT\"},{\"name\":\"c\",\"decltype\":null}],"
+                + "\"is_explain\":false,\"is_readonly\":false}",
+            result["response"]!["result"]!.ToJsonString()
+        );
         Assert.Empty((await ExecuteAsync("SELECT * FROM t"))["response"]!["result"]!["rows"]!.AsArray());
         JsonNode refused = await AskAsync("""{"type":"describe","sql":"SELECT x"}""");
         Assert.Equal("SQLITE_ERROR", (string?)refused["error"]!["code"]);
@@ -95,21 +101,27 @@ public sealed class HranaHttpTests : IAsyncLifetime
         Assert.StartsWith(
             """410 {"message":"the stream is gone""",
             await Client.PostAsync("/v2/pipeline", $$"""{"baton":"{{baton}}","requests":[]}"""),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task A_cursor_returns_one_line_per_entry()
     {
-        string answer = await Client.PostAsync("/v3/cursor", """
+        string answer = await Client.PostAsync(
+            "/v3/cursor",
+            """
             {"batch":{"steps":[{"stmt":{"sql":"VALUES (1), (2)"}},{"stmt":{"sql":"SELECT nothing"}},
             {"stmt":{"sql":"SELECT 3"},"condition":{"type":"ok","step":1}}]}}
-            """);
+            """
+        );
 
         string[] lines = answer.Split('\n');
         Assert.Contains("\"baton\":\"", lines[0], StringComparison.Ordinal);
-        Assert.Equal(["step_begin", "row", "row", "step_end", "step_error"], lines[1..].Select(
-            static line => (string)JsonNode.Parse(line)!["type"]!));
+        Assert.Equal(
+            ["step_begin", "row", "row", "step_end", "step_error"],
+            lines[1..].Select(static line => (string)JsonNode.Parse(line)!["type"]!)
+        );
     }
 
     /// <summary>Reads 400 rows of 50,000 bytes each, which exceeds the 16 MiB limit on non-cursor responses.</summary>
@@ -119,7 +131,8 @@ public sealed class HranaHttpTests : IAsyncLifetime
     [InlineData("BEGIN")]
     public async Task A_cursor_gives_answers_of_any_length(string begin)
     {
-        const string Read = "WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i+1 FROM n WHERE i<400) "
+        const string Read =
+            "WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i+1 FROM n WHERE i<400) "
             + "SELECT i, printf('%.*c', 50000, 'x') FROM n";
         string body = """
             {"batch":{"steps":[{"stmt":{"sql":"BEGIN"}},{"stmt":{"sql":"SELECT"}},
@@ -129,10 +142,13 @@ public sealed class HranaHttpTests : IAsyncLifetime
 
         string answer = await Client.PostAsync(
             "/v3/cursor",
-            body.Replace("BEGIN", begin, StringComparison.Ordinal).Replace("SELECT", Read, StringComparison.Ordinal));
+            body.Replace("BEGIN", begin, StringComparison.Ordinal).Replace("SELECT", Read, StringComparison.Ordinal)
+        );
 
         string[] rows =
-            [.. answer.Split('\n').Where(static line => line.Contains("\"row\":", StringComparison.Ordinal))];
+        [
+            .. answer.Split('\n').Where(static line => line.Contains("\"row\":", StringComparison.Ordinal)),
+        ];
         Assert.Equal(400, rows.Length);
         Assert.Contains("\"value\":\"400\"", rows[^1], StringComparison.Ordinal);
     }
@@ -140,10 +156,12 @@ public sealed class HranaHttpTests : IAsyncLifetime
     [Theory]
     [InlineData("{}")]
     [InlineData("""{"requests":[{"type":"execute","stmt":{"sql":"SELECT 1"}}]}""")]
-    public async Task A_cursor_without_a_batch_is_refused(string body) => Assert.Equal(
-        """400 {"message":"this isn't Hrana's JSON: a cursor has no batch","code":"PROTOCOL_ERROR","""
-        + "\"error\":\"this isn't Hrana's JSON: a cursor has no batch\"}",
-        await Client.PostAsync("/v3/cursor", body));
+    public async Task A_cursor_without_a_batch_is_refused(string body) =>
+        Assert.Equal(
+            """400 {"message":"this isn't Hrana's JSON: a cursor has no batch","code":"PROTOCOL_ERROR","""
+                + "\"error\":\"this isn't Hrana's JSON: a cursor has no batch\"}",
+            await Client.PostAsync("/v3/cursor", body)
+        );
 
     [Theory]
     [InlineData("{", "this isn't Hrana's JSON")]
@@ -152,7 +170,8 @@ public sealed class HranaHttpTests : IAsyncLifetime
     [InlineData("""{"requests":[{"type":"execute","stmt":{"args":[{"type":"integer","value":"12x"}]}}]}""", "number")]
     [InlineData(
         """{"requests":[{"type":"execute","stmt":{"args":[{"type":"integer","value":"9223372036854775808"}]}}]}""",
-        "a number is out of its range")]
+        "a number is out of its range"
+    )]
     [InlineData("""{"baton":"0.x","requests":[]}""", "the stream is")]
     public async Task A_malformed_request_returns_a_JSON_error(string body, string why)
     {
@@ -168,14 +187,17 @@ public sealed class HranaHttpTests : IAsyncLifetime
     {
         await ExecuteAsync("CREATE TABLE t(a)");
 
-        JsonNode answer = await PostAsync("""
+        JsonNode answer = await PostAsync(
+            """
             {"requests":[{"type":"execute","stmt":{"sql":"INSERT INTO t VALUES (1)"}},{"type":"close"},
             {"type":"execute","stmt":{"sql":"INSERT INTO t VALUES (2)"}},{"type":"get_autocommit"}]}
-            """);
+            """
+        );
 
         Assert.Equal(
             ["ok", "ok", "error", "error"],
-            answer["results"]!.AsArray().Select(static one => (string)one!["type"]!));
+            answer["results"]!.AsArray().Select(static one => (string)one!["type"]!)
+        );
         Assert.Equal("STREAM_CLOSED", (string?)answer["results"]![2]!["error"]!["code"]);
         Assert.Null(answer["baton"]);
         JsonNode rows = (await ExecuteAsync("SELECT a FROM t"))["response"]!["result"]!["rows"]!;
@@ -190,7 +212,8 @@ public sealed class HranaHttpTests : IAsyncLifetime
 
         Assert.Equal(
             """[{"type":"text","value":"Infinity"},{"type":"text","value":"-Infinity"}]""",
-            result["response"]!["result"]!["rows"]![0]!.ToJsonString());
+            result["response"]!["result"]!["rows"]![0]!.ToJsonString()
+        );
     }
 
     /// <summary>The native client prepares every statement that it runs, by sending a describe request.</summary>
@@ -205,28 +228,33 @@ public sealed class HranaHttpTests : IAsyncLifetime
 
         Assert.Equal(
             """{"params":[],"cols":[],"is_explain":false,"is_readonly":true}""",
-            result["response"]?["result"]?.ToJsonString());
+            result["response"]?["result"]?.ToJsonString()
+        );
     }
 
     [Fact]
     public async Task A_statement_is_described_as_its_transaction_sees_the_tables()
     {
-        JsonNode answer = await PostAsync("""
+        JsonNode answer = await PostAsync(
+            """
             {"requests":[{"type":"execute","stmt":{"sql":"BEGIN"}},
             {"type":"execute","stmt":{"sql":"CREATE TABLE mine(a INTEGER, b TEXT)"}},
             {"type":"describe","sql":"INSERT INTO mine VALUES (?, :b)"},
             {"type":"describe","sql":"SELECT b, a FROM mine WHERE a > ?;"},
             {"type":"describe","sql":"SELECT nothing FROM mine"},
             {"type":"close"}]}
-            """);
+            """
+        );
 
         Assert.Equal(
             """{"params":[{"name":null},{"name":":b"}],"cols":[],"is_explain":false,"is_readonly":false}""",
-            answer["results"]![2]!["response"]?["result"]?.ToJsonString());
+            answer["results"]![2]!["response"]?["result"]?.ToJsonString()
+        );
         Assert.Equal(
             """{"params":[{"name":null}],"cols":[{"name":"b","decltype":"TEXT"},{"name":"a","decltype":"INTEGER"}],"""
                 + "\"is_explain\":false,\"is_readonly\":true}",
-            answer["results"]![3]!["response"]?["result"]?.ToJsonString());
+            answer["results"]![3]!["response"]?["result"]?.ToJsonString()
+        );
         Assert.Equal("SQLITE_ERROR", (string?)answer["results"]![4]!["error"]?["code"]);
     }
 
@@ -243,13 +271,15 @@ public sealed class HranaHttpTests : IAsyncLifetime
         Assert.Equal(
             """200 {"result":{"cols":[{"name":"a","decltype":null}],"rows":[[{"type":"integer","value":"7"}]],"""
                 + "\"affected_row_count\":0,\"last_insert_rowid\":null,\"rows_written\":0}}",
-            await Client.PostAsync("/v1/execute", Select));
+            await Client.PostAsync("/v1/execute", Select)
+        );
         JsonNode result = JsonNode.Parse((await Client.PostAsync("/v1/batch", Batch))[4..])!["result"]!;
         Assert.Equal("SQLITE_ERROR", (string?)result["step_errors"]![1]!["code"]);
         Assert.StartsWith(
             """400 {"message":"no such column: x","code":"SQLITE_ERROR""",
             await Client.PostAsync("/v1/execute", """{"stmt":{"sql":"SELECT x"}}"""),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Contains("the body has no batch", await Client.PostAsync("/v1/batch", Select), StringComparison.Ordinal);
     }
 

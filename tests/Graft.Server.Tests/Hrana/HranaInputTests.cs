@@ -22,7 +22,8 @@ public sealed partial class HranaInputTests
         using var plain = new PlainDatabase(new StoppedClock());
         SqlRequest[] requests =
         [
-            .. new InputDraws(seed: 1).Script(Inputs)
+            .. new InputDraws(seed: 1)
+                .Script(Inputs)
                 .SelectMany(static step => step.Calls)
                 .SelectMany(static call => call.Statements)
                 .Where(IsFit)
@@ -46,8 +47,9 @@ public sealed partial class HranaInputTests
             Assert.Equal((expected as SqlRows)?.Count ?? 0, rows?.AsArray().Count ?? 0);
         }
 
-        string contents = await Contents.AllAsync(
-            sql => Task.FromResult<IReadOnlyList<SqlResult>>(plain.Ask(RequestOf(sql), [])));
+        string contents = await Contents.AllAsync(sql =>
+            Task.FromResult<IReadOnlyList<SqlResult>>(plain.Ask(RequestOf(sql), []))
+        );
         foreach (SqliteServer server in servers)
         {
             Assert.Null(server.Server.Node.Group().Halted);
@@ -67,7 +69,8 @@ public sealed partial class HranaInputTests
             new SqlQuery(RequestOf(sql).Statements),
             ReadConsistency.Linearizable,
             default,
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         return read.Answer.Results;
     }
 
@@ -77,7 +80,9 @@ public sealed partial class HranaInputTests
         var asked = new JsonObject
         {
             ["requests"] = new JsonArray(
-                new JsonObject { ["type"] = "execute", ["stmt"] = statement }, new JsonObject { ["type"] = "close" }),
+                new JsonObject { ["type"] = "execute", ["stmt"] = statement },
+                new JsonObject { ["type"] = "close" }
+            ),
         };
         string answer = await server.Client.PostAsync("/v3/pipeline", asked.ToJsonString());
         Assert.StartsWith("200 ", answer, StringComparison.Ordinal);
@@ -88,6 +93,7 @@ public sealed partial class HranaInputTests
         "random|changes|last_insert|locale|now|date|time|julian|unixepoch|current_|begin|commit|rollback|vacuum|pragma"
             + "|analyze",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: Timeout.Infinite)]
+        matchTimeoutMilliseconds: Timeout.Infinite
+    )]
     private static partial Regex Changing();
 }

@@ -74,7 +74,11 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
     public async Task The_default_namespace_is_accepted()
     {
         (string, string)[] headers =
-            [("x-namespace", "default"), ("x-namespace-bin", "ZGVmYXVsdA"), ("x-namespace-bin", "ZGVmYXVsdA==")];
+        [
+            ("x-namespace", "default"),
+            ("x-namespace-bin", "ZGVmYXVsdA"),
+            ("x-namespace-bin", "ZGVmYXVsdA=="),
+        ];
 
         foreach ((string, string) header in headers)
         {
@@ -101,7 +105,9 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
         try
         {
             await socket.ConnectAsync(
-                new Uri($"ws://{_server.Server.Address}{path}"), TestContext.Current.CancellationToken);
+                new Uri($"ws://{_server.Server.Address}{path}"),
+                TestContext.Current.CancellationToken
+            );
         }
         catch (WebSocketException)
         {

@@ -53,7 +53,8 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
         Assert.All(answers.Values, static answer => Assert.Equal("response_ok", (string?)answer["type"]));
         Assert.Equal(
             """[[{"type":"integer","value":"17"},{"type":"integer","value":"1"}]]""",
-            answers[21]["response"]!["result"]!["rows"]!.ToJsonString());
+            answers[21]["response"]!["result"]!["rows"]!.ToJsonString()
+        );
     }
 
     [Fact]
@@ -63,10 +64,16 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
         using ClientWebSocket socket = await ConnectAsync(server, "hrana3");
         await SendAsync(socket, Hello);
         await SendAsync(socket, Request(1, """{"type":"open_stream","stream_id":1}"""));
-        await SendAsync(socket, Request(2, """
-            {"type":"open_cursor","stream_id":1,"cursor_id":5,
-            "batch":{"steps":[{"stmt":{"sql":"VALUES (1), (2)"}},{"stmt":{"sql":"CREATE TABLE made(a)"}}]}}
-            """));
+        await SendAsync(
+            socket,
+            Request(
+                2,
+                """
+                {"type":"open_cursor","stream_id":1,"cursor_id":5,
+                "batch":{"steps":[{"stmt":{"sql":"VALUES (1), (2)"}},{"stmt":{"sql":"CREATE TABLE made(a)"}}]}}
+                """
+            )
+        );
         await SendAsync(socket, Request(3, """{"type":"fetch_cursor","cursor_id":5,"max_count":3}"""));
         await SendAsync(socket, Request(4, """{"type":"close_cursor","cursor_id":5}"""));
         await SendAsync(socket, Execute(5, """{"sql":"SELECT * FROM made"}"""));
@@ -79,7 +86,8 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
 
         Assert.Equal(
             ["step_begin", "row", "row"],
-            answers[3]["response"]!["entries"]!.AsArray().Select(static entry => (string)entry!["type"]!));
+            answers[3]["response"]!["entries"]!.AsArray().Select(static entry => (string)entry!["type"]!)
+        );
         Assert.False((bool)answers[3]["response"]!["done"]!);
         Assert.Equal("response_ok", (string?)answers[5]["type"]);
     }
@@ -91,10 +99,16 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
         using ClientWebSocket socket = await ConnectAsync(server, "hrana3");
         await SendAsync(socket, Hello);
         await SendAsync(socket, Request(1, """{"type":"open_stream","stream_id":1}"""));
-        await SendAsync(socket, Request(2, """
-            {"type":"open_cursor","stream_id":1,"cursor_id":5,"batch":{"steps":[{"stmt":
-            {"sql":"WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i+1 FROM n) SELECT i FROM n"}}]}}
-            """));
+        await SendAsync(
+            socket,
+            Request(
+                2,
+                """
+                {"type":"open_cursor","stream_id":1,"cursor_id":5,"batch":{"steps":[{"stmt":
+                {"sql":"WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i+1 FROM n) SELECT i FROM n"}}]}}
+                """
+            )
+        );
         await SendAsync(socket, Request(3, """{"type":"fetch_cursor","cursor_id":5,"max_count":3}"""));
         await SendAsync(socket, Request(4, """{"type":"close_cursor","cursor_id":5}"""));
 
@@ -165,7 +179,10 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
         }
 
         Assert.Contains(
-            "[[0]]", await server.Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"), StringComparison.Ordinal);
+            "[[0]]",
+            await server.Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -260,10 +277,11 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
         do
         {
             piece = await socket.ReceiveAsync(
-                new ArraySegment<byte>(buffer, length, buffer.Length - length), Cancellation);
+                new ArraySegment<byte>(buffer, length, buffer.Length - length),
+                Cancellation
+            );
             length += piece.Count;
-        }
-        while (!piece.EndOfMessage);
+        } while (!piece.EndOfMessage);
         return JsonNode.Parse(buffer.AsSpan(0, length))!;
     }
 }

@@ -18,7 +18,12 @@ public sealed class HranaStreamRegistryTests : IAsyncDisposable
         _book = new HranaStreamRegistry(Own, _time);
         var room = new MemoryBudget(1 << 20);
         _desk = new HranaResources(
-            (_, _) => _connection, new NoDatabase(), room, room, new ServerOptions { HttpConnectionsMax = 4 });
+            (_, _) => _connection,
+            new NoDatabase(),
+            room,
+            room,
+            new ServerOptions { HttpConnectionsMax = 4 }
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -58,8 +63,7 @@ public sealed class HranaStreamRegistryTests : IAsyncDisposable
         await using var stream = new HttpStream(_desk, new HranaClient(Caller.Anybody, ("", ""), "one"));
         string baton = _book.NewBaton();
         _book.BeginCursor(baton);
-        Task<HttpStream> taken =
-            _book.TakeAsync(baton, Caller.Anybody, TestContext.Current.CancellationToken).AsTask();
+        Task<HttpStream> taken = _book.TakeAsync(baton, Caller.Anybody, TestContext.Current.CancellationToken).AsTask();
         Assert.False(taken.IsCompleted);
 
         await _book.KeepAsync(baton, stream);
@@ -74,8 +78,7 @@ public sealed class HranaStreamRegistryTests : IAsyncDisposable
         await using var stream = new HttpStream(_desk, new HranaClient(Caller.Anybody, ("", ""), "one"));
         string baton = _book.NewBaton();
         _book.BeginCursor(baton);
-        Task<HttpStream> early =
-            _book.TakeAsync(baton, Caller.Anybody, TestContext.Current.CancellationToken).AsTask();
+        Task<HttpStream> early = _book.TakeAsync(baton, Caller.Anybody, TestContext.Current.CancellationToken).AsTask();
 
         _time.MoveToNext().ForEach(static due => due());
 
@@ -125,8 +128,12 @@ public sealed class HranaStreamRegistryTests : IAsyncDisposable
         try
         {
             var statement = new HranaStatement(new HranaText("SELECT 1"u8.ToArray(), null), [], [], WantsRows: true);
-            await foreach (HranaEntry entry in stream.Stream.StreamAsync(
-                [new HranaStep(null, statement)], TestContext.Current.CancellationToken))
+            await foreach (
+                HranaEntry entry in stream.Stream.StreamAsync(
+                    [new HranaStep(null, statement)],
+                    TestContext.Current.CancellationToken
+                )
+            )
             {
                 return entry.Outcome.Error;
             }

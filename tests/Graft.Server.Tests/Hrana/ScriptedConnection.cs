@@ -31,14 +31,18 @@ internal sealed class ScriptedConnection : ISqlConnection
     }
 
     public ValueTask<SqlAnswer> ExecuteAsOneAsync(
-        IReadOnlyList<SqlStatement> statements, CancellationToken cancellation)
+        IReadOnlyList<SqlStatement> statements,
+        CancellationToken cancellation
+    )
     {
         Calls.Add($"as one: {string.Join("; ", statements.Select(static statement => statement.Sql))}");
         return ValueTask.FromResult(Answer(statements) with { Refusal = Refusal });
     }
 
     public async IAsyncEnumerable<SqlResult> StreamAsync(
-        SqlStatement statement, [EnumeratorCancellation] CancellationToken cancellation)
+        SqlStatement statement,
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
     {
         yield return (await ExecuteAsync([statement], cancellation)).Results[0];
     }
@@ -54,9 +58,11 @@ internal sealed class ScriptedConnection : ISqlConnection
         List<SqlResult> results = [];
         for (int item = 0; item < statements.Count && results.LastOrDefault() is not SqlFailure; item++)
         {
-            results.Add(statements[item].Sql.StartsWith("FAIL", StringComparison.Ordinal)
-                ? new SqlFailure(item, Unique, "UNIQUE constraint failed: t.a")
-                : new SqlChange(item, 1, item + 1));
+            results.Add(
+                statements[item].Sql.StartsWith("FAIL", StringComparison.Ordinal)
+                    ? new SqlFailure(item, Unique, "UNIQUE constraint failed: t.a")
+                    : new SqlChange(item, 1, item + 1)
+            );
         }
 
         return new SqlAnswer(results, 0, null);

@@ -13,8 +13,11 @@ public sealed class StatementBinderTests
     [InlineData("SELECT :a, ?", "1 2", "a=7", "a=7 2")]
     [InlineData("SELECT 1", "", "", "")]
     public void Named_arguments_take_precedence_over_positional_ones(
-        string sql, string positional, string named, string bound) =>
-        Assert.Equal(bound, Bind(sql, positional, named));
+        string sql,
+        string positional,
+        string named,
+        string bound
+    ) => Assert.Equal(bound, Bind(sql, positional, named));
 
     [Theory]
     [InlineData("SELECT ?", "", "", "parameter 1 has no argument")]
@@ -22,8 +25,7 @@ public sealed class StatementBinderTests
     [InlineData("SELECT ?", "1 2", "", "there are 2 arguments, and the statement has 1 parameters")]
     [InlineData("SELECT :a", "", "a=1 b=2", "the statement has no parameter called b")]
     [InlineData("SELECT :a, @a", "", ":a=1 @a=2", "two parameters are called a, and have different values")]
-    [InlineData(
-        "SELECT 1; SELECT 2", "", "", "the text has several statements; send each by itself, or a sequence")]
+    [InlineData("SELECT 1; SELECT 2", "", "", "the text has several statements; send each by itself, or a sequence")]
     [InlineData("-- SELECT 1", "", "", "the text has no statement")]
     public void Invalid_bindings_are_rejected(string sql, string positional, string named, string why) =>
         Assert.Equal(why, Assert.Throws<HranaException>(() => Bind(sql, positional, named)).Message);
@@ -34,9 +36,14 @@ public sealed class StatementBinderTests
             new HranaText(Encoding.UTF8.GetBytes(sql), null),
             [.. Parts(positional).Select(Integer)],
             [.. Parts(named).Select(static part => (part.Split('=')[0], Integer(part.Split('=')[1])))],
-            WantsRows: true);
-        return string.Join(' ', StatementBinder.Bind(statement, out _).Parameters
-            .Select(static parameter => $"{parameter.Name}={parameter.Value}".TrimStart('=')));
+            WantsRows: true
+        );
+        return string.Join(
+            ' ',
+            StatementBinder
+                .Bind(statement, out _)
+                .Parameters.Select(static parameter => $"{parameter.Name}={parameter.Value}".TrimStart('='))
+        );
     }
 
     private static string[] Parts(string text) => text.Split(' ', StringSplitOptions.RemoveEmptyEntries);

@@ -32,7 +32,12 @@ public sealed class StatementScanTests
         StatementScan scan = StatementScan.Of(Encoding.UTF8.GetBytes(sql));
 
         Assert.Equal(count, scan.ParameterCount);
-        Assert.Equal(names, string.Join(
-            ' ', scan.Names.OrderBy(static name => name.Value).Select(static name => $"{name.Key}={name.Value}")));
+        Assert.Equal(
+            names,
+            string.Join(
+                ' ',
+                scan.Names.OrderBy(static name => name.Value).Select(static name => $"{name.Key}={name.Value}")
+            )
+        );
     }
 }

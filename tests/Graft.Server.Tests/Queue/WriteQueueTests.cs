@@ -4,7 +4,8 @@ public sealed class WriteQueueTests : IAsyncLifetime
 {
     private TestServer _server = null!;
 
-    public async ValueTask InitializeAsync() => _server = await TestServer.StartAsync(static options => options.QueueRequestsMax = 4);
+    public async ValueTask InitializeAsync() =>
+        _server = await TestServer.StartAsync(static options => options.QueueRequestsMax = 4);
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
@@ -18,14 +19,18 @@ public sealed class WriteQueueTests : IAsyncLifetime
         Assert.Matches("""^200 \{"results":\[\],"sequence_number":\d+\}$""", first);
         Assert.True(NumberOf(first) < NumberOf(second) && NumberOf(second) < NumberOf(barrier));
         Assert.Equal("INSERT a\nINSERT b", string.Join('\n', _server.Machine.Applied));
-        Assert.Equal($"200 {NumberOf(barrier)}", await _server.Client.GetAsync("/status?key=http.queue._default.sequence_number"));
+        Assert.Equal(
+            $"200 {NumberOf(barrier)}",
+            await _server.Client.GetAsync("/status?key=http.queue._default.sequence_number")
+        );
     }
 
     [Fact]
     public async Task A_waiting_client_receives_the_results() =>
         Assert.Matches(
             """^200 \{"results":\[\{"last_insert_id":1,"rows_affected":1\},\{"error":"near \\"oops\\": syntax error"\}\],"sequence_number":\d+\}$""",
-            await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT a","oops"]"""));
+            await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT a","oops"]""")
+        );
 
     [Theory]
     [InlineData("""["INSERT b"]""")]
@@ -34,7 +39,11 @@ public sealed class WriteQueueTests : IAsyncLifetime
     {
         await _server.Client.PostAsync("/db/execute?queue", """["INSERT a"]""");
 
-        using HttpResponseMessage answer = await _server.Client.SendAsync(HttpMethod.Post, "/db/execute?queue&wait", body);
+        using HttpResponseMessage answer = await _server.Client.SendAsync(
+            HttpMethod.Post,
+            "/db/execute?queue&wait",
+            body
+        );
 
         Assert.Equal($"{_server.Server.Node.Group().Applied.Value}", HttpCaller.Header(answer, "X-Graft-Index"));
     }
@@ -48,7 +57,11 @@ public sealed class WriteQueueTests : IAsyncLifetime
 
         string queue = await _server.Client.GetAsync("/api/v1/queue");
 
-        Assert.Contains($$"""[{"sequence_number":{{NumberOf(failing)}},"item":1,"error":"near \"oops\": syntax error"}]""", queue, StringComparison.Ordinal);
+        Assert.Contains(
+            $$"""[{"sequence_number":{{NumberOf(failing)}},"item":1,"error":"near \"oops\": syntax error"}]""",
+            queue,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -56,8 +69,16 @@ public sealed class WriteQueueTests : IAsyncLifetime
     {
         _server.Database.Next = new InvalidOperationException("odd");
 
-        Assert.Contains("whether this was written isn't known: odd", await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT a"]"""), StringComparison.Ordinal);
-        Assert.Contains("\"rows_affected\":1", await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT b"]"""), StringComparison.Ordinal);
+        Assert.Contains(
+            "whether this was written isn't known: odd",
+            await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT a"]"""),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "\"rows_affected\":1",
+            await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT b"]"""),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -65,8 +86,16 @@ public sealed class WriteQueueTests : IAsyncLifetime
     {
         _server.Database.Next = new UnknownOutcomeException("It was forgotten.", default) { IsForgotten = true };
 
-        Assert.Contains("It was forgotten.", await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT a"]"""), StringComparison.Ordinal);
-        Assert.Contains("\"rows_affected\":1", await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT b"]"""), StringComparison.Ordinal);
+        Assert.Contains(
+            "It was forgotten.",
+            await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT a"]"""),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "\"rows_affected\":1",
+            await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT b"]"""),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -83,7 +112,11 @@ public sealed class WriteQueueTests : IAsyncLifetime
 
         Assert.Contains("\"rows_affected\":1", await held, StringComparison.Ordinal);
         Assert.Contains("\"rows_affected\":1", await last, StringComparison.Ordinal);
-        Assert.Contains("\"error\":\"poison\"", await _server.Client.GetAsync("/api/v1/queue"), StringComparison.Ordinal);
+        Assert.Contains(
+            "\"error\":\"poison\"",
+            await _server.Client.GetAsync("/api/v1/queue"),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -113,7 +146,9 @@ public sealed class WriteQueueTests : IAsyncLifetime
         await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT c"]""");
 
         Assert.Contains("INSERT b\noops", _server.Machine.Applied);
-        Assert.True(Assert.Single(_server.Database.Requests, static request => request.AllOrNothing).Statements.Count == 2);
+        Assert.True(
+            Assert.Single(_server.Database.Requests, static request => request.AllOrNothing).Statements.Count == 2
+        );
     }
 
     [Fact]
@@ -125,10 +160,20 @@ public sealed class WriteQueueTests : IAsyncLifetime
         await _server.Database.Entered.Task;
         for (int i = 0; i < 4; i++)
         {
-            Assert.StartsWith("200 ", await _server.Client.PostAsync("/db/execute?queue", """["INSERT a"]"""), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "200 ",
+                await _server.Client.PostAsync("/db/execute?queue", """["INSERT a"]"""),
+                StringComparison.Ordinal
+            );
         }
 
-        using (HttpResponseMessage refused = await _server.Client.SendAsync(HttpMethod.Post, "/db/execute?queue&timeout=1ms", """["INSERT late"]"""))
+        using (
+            HttpResponseMessage refused = await _server.Client.SendAsync(
+                HttpMethod.Post,
+                "/db/execute?queue&timeout=1ms",
+                """["INSERT late"]"""
+            )
+        )
         {
             Assert.Equal((503, "rejected"), ((int)refused.StatusCode, HttpCaller.Header(refused, "X-Graft-Outcome")));
         }
@@ -140,7 +185,10 @@ public sealed class WriteQueueTests : IAsyncLifetime
         Assert.StartsWith("200 ", await waiting, StringComparison.Ordinal);
         await held;
         await _server.Client.PostAsync("/db/execute?queue&wait", "[]");
-        Assert.Equal("INSERT first INSERT a INSERT a INSERT a INSERT a INSERT last", string.Join(' ', _server.Machine.Applied).ReplaceLineEndings(" "));
+        Assert.Equal(
+            "INSERT first INSERT a INSERT a INSERT a INSERT a INSERT last",
+            string.Join(' ', _server.Machine.Applied).ReplaceLineEndings(" ")
+        );
     }
 
     [Fact]
@@ -148,8 +196,21 @@ public sealed class WriteQueueTests : IAsyncLifetime
     {
         string row = $"\"INSERT {new string('x', 1000)}\"";
 
-        Assert.Matches("^413 The request has \\d+ bytes, and the cluster takes up to 122880 at once", await _server.Client.PostAsync("/db/execute?queue", $"[{string.Join(',', Enumerable.Repeat(row[..^1], 130).Select(static (text, i) => $"{text}{i}\""))}]"));
-        Assert.StartsWith("200 ", await _server.Client.PostAsync("/db/execute?queue&wait", $"[{string.Join(',', Enumerable.Repeat(row, 50))}]"), StringComparison.Ordinal);
+        Assert.Matches(
+            "^413 The request has \\d+ bytes, and the cluster takes up to 122880 at once",
+            await _server.Client.PostAsync(
+                "/db/execute?queue",
+                $"[{string.Join(',', Enumerable.Repeat(row[..^1], 130).Select(static (text, i) => $"{text}{i}\""))}]"
+            )
+        );
+        Assert.StartsWith(
+            "200 ",
+            await _server.Client.PostAsync(
+                "/db/execute?queue&wait",
+                $"[{string.Join(',', Enumerable.Repeat(row, 50))}]"
+            ),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -159,12 +220,16 @@ public sealed class WriteQueueTests : IAsyncLifetime
         _server.Database.Gate = gate.Task;
 
         using HttpResponseMessage answer = await _server.Client.SendAsync(
-            HttpMethod.Post, "/db/execute?queue&wait&timeout=1ms", """["INSERT a"]""");
+            HttpMethod.Post,
+            "/db/execute?queue&wait&timeout=1ms",
+            """["INSERT a"]"""
+        );
 
         Assert.Equal((408, "unknown"), ((int)answer.StatusCode, HttpCaller.Header(answer, "X-Graft-Outcome")));
         Assert.Matches(
             "^queue wait timeout: the write has the number [0-9]+ in the queue of this node, and may still take effect",
-            await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
+            await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
+        );
 
         gate.SetResult();
     }
@@ -184,7 +249,12 @@ public sealed class WriteQueueTests : IAsyncLifetime
     [Fact]
     public async Task A_queued_write_with_an_idempotency_key_is_rejected()
     {
-        string answer = await _server.Client.AskAsync(HttpMethod.Post, "/db/execute?queue", """["INSERT a"]""", headers: ("Idempotency-Key", "7/1"));
+        string answer = await _server.Client.AskAsync(
+            HttpMethod.Post,
+            "/db/execute?queue",
+            """["INSERT a"]""",
+            headers: ("Idempotency-Key", "7/1")
+        );
 
         Assert.StartsWith("400 Idempotency-Key goes with no queue", answer, StringComparison.Ordinal);
     }

@@ -18,7 +18,10 @@ public sealed class QueryParametersTests
 
     [Fact]
     public void Escapes_are_undone() =>
-        Assert.Equal("SELECT * FROM fée WHERE a>'1+1'", QueryParameters.Parse("q=SELECT+*%20FROM%20f%C3%A9e+WHERE+a%3E'1%2B1'").Find("q"));
+        Assert.Equal(
+            "SELECT * FROM fée WHERE a>'1+1'",
+            QueryParameters.Parse("q=SELECT+*%20FROM%20f%C3%A9e+WHERE+a%3E'1%2B1'").Find("q")
+        );
 
     [Fact]
     public void No_duration_is_longer_than_a_timer_holds() =>
@@ -61,7 +64,13 @@ public sealed class QueryParametersTests
     [InlineData("level=auto", true, "lease", ReadConsistencyKind.Lease, null)]
     [InlineData("level=auto", false, "none", ReadConsistencyKind.Local, null)]
     [InlineData("level=auto&freshness=1s", false, "bounded", ReadConsistencyKind.Bounded, null)]
-    public void An_rqlite_level_is_never_weakened(string query, bool isVoter, string name, ReadConsistencyKind kind, ulong? after)
+    public void An_rqlite_level_is_never_weakened(
+        string query,
+        bool isVoter,
+        string name,
+        ReadConsistencyKind kind,
+        ulong? after
+    )
     {
         ReadChoice choice = ReadChoice.Of(QueryParameters.Parse(query), isVoter);
 

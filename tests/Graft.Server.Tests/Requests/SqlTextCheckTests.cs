@@ -8,14 +8,24 @@ public sealed class SqlTextCheckTests
     private const string Sql = "SELECT 1;\nSELECT 'größer';\nSELECT '日本語😀';\n";
 
     // Latin1 maps every byte to a character, so these strings can represent arbitrary bytes.
-    public static TheoryData<string, string> Refused => new()
-    {
-        { Bytes(Encoding.Latin1, "\n"), "the text isn't UTF-8: line 2 has the byte 0xF6. Say what it is, for example Content-Type: text/plain; charset=windows-1252, or convert it: iconv -f WINDOWS-1252 " },
-        { $"{new string('\n', 70_000)}{Bytes(Encoding.Latin1, "\n")}", "the text isn't UTF-8: line 70002 has the byte 0xF6. " },
-        { "SELECT '\u00C3", "the text isn't UTF-8: line 1 has the byte 0xC3. " },
-        { "SELECT 1;\nSELECT '\0';", "line 2 of the SQL has a zero byte, behind which SQLite reads nothing. Remove it" },
-        { $"SELECT 1;\n\n{new string('\0', 70_000)}SELECT 2", "line 3 of the SQL has a zero byte" },
-    };
+    public static TheoryData<string, string> Refused =>
+        new()
+        {
+            {
+                Bytes(Encoding.Latin1, "\n"),
+                "the text isn't UTF-8: line 2 has the byte 0xF6. Say what it is, for example Content-Type: text/plain; charset=windows-1252, or convert it: iconv -f WINDOWS-1252 "
+            },
+            {
+                $"{new string('\n', 70_000)}{Bytes(Encoding.Latin1, "\n")}",
+                "the text isn't UTF-8: line 70002 has the byte 0xF6. "
+            },
+            { "SELECT '\u00C3", "the text isn't UTF-8: line 1 has the byte 0xC3. " },
+            {
+                "SELECT 1;\nSELECT '\0';",
+                "line 2 of the SQL has a zero byte, behind which SQLite reads nothing. Remove it"
+            },
+            { $"SELECT 1;\n\n{new string('\0', 70_000)}SELECT 2", "line 3 of the SQL has a zero byte" },
+        };
 
     [Theory]
     [InlineData("", "")]
@@ -32,7 +42,10 @@ public sealed class SqlTextCheckTests
         {
             string text = $"{new string(' ', 65_490 + shift)}{Sql}";
             using var file = new MemoryStream(Encoding.UTF8.GetBytes(text + behind));
-            Assert.Equal(Encoding.UTF8.GetByteCount(text), await SqlTextCheck.MeasureAsync(file, TestContext.Current.CancellationToken));
+            Assert.Equal(
+                Encoding.UTF8.GetByteCount(text),
+                await SqlTextCheck.MeasureAsync(file, TestContext.Current.CancellationToken)
+            );
         }
     }
 
@@ -43,9 +56,20 @@ public sealed class SqlTextCheckTests
         byte[] body = Encoding.Latin1.GetBytes(bytes);
         using var file = new MemoryStream(body);
 
-        Assert.StartsWith(why, Assert.Throws<RequestRefusedException>(() => SqlTextCheck.Read(body)).Message, StringComparison.Ordinal);
         Assert.StartsWith(
-            why, (await Assert.ThrowsAsync<RequestRefusedException>(() => SqlTextCheck.MeasureAsync(file, TestContext.Current.CancellationToken))).Message, StringComparison.Ordinal);
+            why,
+            Assert.Throws<RequestRefusedException>(() => SqlTextCheck.Read(body)).Message,
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            why,
+            (
+                await Assert.ThrowsAsync<RequestRefusedException>(() =>
+                    SqlTextCheck.MeasureAsync(file, TestContext.Current.CancellationToken)
+                )
+            ).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -59,12 +83,17 @@ public sealed class SqlTextCheckTests
 
         if (sql is null)
         {
-            Assert.Contains("has a zero byte", Assert.Throws<RequestRefusedException>(() => StatementParser.Parse(body)).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "has a zero byte",
+                Assert.Throws<RequestRefusedException>(() => StatementParser.Parse(body)).Message,
+                StringComparison.Ordinal
+            );
             return;
         }
 
         Assert.Equal(sql, Assert.Single(StatementParser.Parse(body)).Sql);
     }
 
-    private static string Bytes(Encoding encoding, string end = "") => Encoding.Latin1.GetString(encoding.GetBytes($"SELECT 1;\nSELECT 'größer';{end}"));
+    private static string Bytes(Encoding encoding, string end = "") =>
+        Encoding.Latin1.GetString(encoding.GetBytes($"SELECT 1;\nSELECT 'größer';{end}"));
 }

@@ -8,9 +8,14 @@ public sealed class StatementParserTests
     [Fact]
     public void Plain_and_parameterized_statements_may_be_mixed()
     {
-        IReadOnlyList<SqlStatement> statements = Parse("""["SELECT 1",["INSERT INTO t VALUES(?,?)",7,"seven"],["SELECT 2"]]""");
+        IReadOnlyList<SqlStatement> statements = Parse(
+            """["SELECT 1",["INSERT INTO t VALUES(?,?)",7,"seven"],["SELECT 2"]]"""
+        );
 
-        Assert.Equal(["SELECT 1", "INSERT INTO t VALUES(?,?)", "SELECT 2"], statements.Select(statement => statement.Sql));
+        Assert.Equal(
+            ["SELECT 1", "INSERT INTO t VALUES(?,?)", "SELECT 2"],
+            statements.Select(statement => statement.Sql)
+        );
         Assert.Equal([(null, SqlValue.FromInteger(7)), (null, SqlValue.FromText("seven"))], Pairs(statements[1]));
         Assert.Empty(statements[2].Parameters);
     }
@@ -19,7 +24,8 @@ public sealed class StatementParserTests
     public void An_objects_members_are_bound_by_name() =>
         Assert.Equal(
             [("name", SqlValue.FromText("fiona")), ("age", SqlValue.FromInteger(20)), (null, SqlValue.FromInteger(1))],
-            Pairs(Parse("""[["…",{"name":"fiona","age":20},1]]""")[0]));
+            Pairs(Parse("""[["…",{"name":"fiona","age":20},1]]""")[0])
+        );
 
     [Fact]
     public void A_statement_may_say_how_many_rows_it_expects()
@@ -35,10 +41,12 @@ public sealed class StatementParserTests
     [InlineData("1.5")]
     [InlineData("\"1\"")]
     [InlineData("1,\"a\":2")]
-    public void An_invalid_expected_row_count_is_rejected(string rows) => Assert.Contains(
-        "$expected_rows takes a number",
-        Assert.Throws<RequestRefusedException>(() => Parse($$"""[["…",{"$expected_rows":{{rows}}}]]""")).Message,
-        StringComparison.Ordinal);
+    public void An_invalid_expected_row_count_is_rejected(string rows) =>
+        Assert.Contains(
+            "$expected_rows takes a number",
+            Assert.Throws<RequestRefusedException>(() => Parse($$"""[["…",{"$expected_rows":{{rows}}}]]""")).Message,
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData("1", "1")]
@@ -68,7 +76,8 @@ public sealed class StatementParserTests
     [Theory]
     [InlineData("1.0")]
     [InlineData("1e0")]
-    public void A_number_with_a_fraction_or_an_exponent_is_a_real(string json) => Assert.Equal(SqlValueKind.Real, Value(json).Kind);
+    public void A_number_with_a_fraction_or_an_exponent_is_a_real(string json) =>
+        Assert.Equal(SqlValueKind.Real, Value(json).Kind);
 
     [Fact]
     public void A_tagged_text_may_hold_any_bytes() =>
@@ -78,7 +87,8 @@ public sealed class StatementParserTests
     public void Lossless_mode_does_not_parse_strings_as_blobs() =>
         Assert.Equal(
             SqlValue.FromText("x'00'"),
-            StatementParser.Parse("""[["…","x'00'"]]"""u8.ToArray(), isLossless: true)[0].Parameters[0].Value);
+            StatementParser.Parse("""[["…","x'00'"]]"""u8.ToArray(), isLossless: true)[0].Parameters[0].Value
+        );
 
     [Theory]
     [InlineData("", "invalid JSON body")]
@@ -117,7 +127,11 @@ public sealed class StatementParserTests
     [InlineData("-9223372036854775809")]
     [InlineData("123456789012345678901234567890")]
     public void An_integer_beyond_64_bits_isnt_rounded_but_refused(string number) =>
-        Assert.StartsWith($"invalid number {number}: it doesn't fit 64 bits", Refusal($"[[\"…\",{number}]]"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"invalid number {number}: it doesn't fit 64 bits",
+            Refusal($"[[\"…\",{number}]]"),
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void Fuzzed_input_is_parsed_or_rejected_with_400()
@@ -133,7 +147,9 @@ public sealed class StatementParserTests
             byte[] body = [.. seeds[i % 2]];
             for (int changes = random.Next(1, 4); changes > 0; changes--)
             {
-                body[random.Next(body.Length)] = (byte)(random.Next(3) == 0 ? random.Next(256) : "[]{}\",:1$\\"[random.Next(10)]);
+                body[random.Next(body.Length)] = (byte)(
+                    random.Next(3) == 0 ? random.Next(256) : "[]{}\",:1$\\"[random.Next(10)]
+                );
             }
 
             try
@@ -147,7 +163,8 @@ public sealed class StatementParserTests
         }
     }
 
-    private static IReadOnlyList<SqlStatement> Parse(string json) => StatementParser.Parse(Encoding.UTF8.GetBytes(json));
+    private static IReadOnlyList<SqlStatement> Parse(string json) =>
+        StatementParser.Parse(Encoding.UTF8.GetBytes(json));
 
     private static SqlValue Value(string json) => Parse($"[[\"…\",{json}]]")[0].Parameters[0].Value;
 

@@ -11,11 +11,15 @@ public sealed class GoJsonTests
     [InlineData("\"\\/\b\f\n\r\t", "\\\"\\\\/\\b\\f\\n\\r\\t")]
     [InlineData("\0\u001f\u007f", "\\u0000\\u001f\u007f")]
     [InlineData("fée 日本 🙂", "fée 日本 🙂")]
-    public void A_text_is_escaped_as_Go_does(string text, string expected) => Assert.Equal($"\"{expected}\"", Write(json => json.Text(text)));
+    public void A_text_is_escaped_as_Go_does(string text, string expected) =>
+        Assert.Equal($"\"{expected}\"", Write(json => json.Text(text)));
 
     [Fact]
     public void Each_byte_that_isnt_UTF8_is_one_replacement() =>
-        Assert.Equal("\"a\\ufffd\\ufffd\\ufffdb\\ufffd\"", Write(json => json.Text([(byte)'a', 0xFF, 0xE2, 0x82, (byte)'b', 0xC3])));
+        Assert.Equal(
+            "\"a\\ufffd\\ufffd\\ufffdb\\ufffd\"",
+            Write(json => json.Text([(byte)'a', 0xFF, 0xE2, 0x82, (byte)'b', 0xC3]))
+        );
 
     [Theory]
     [InlineData(0.0, "0")]
@@ -60,7 +64,8 @@ public sealed class GoJsonTests
                 }
             }
             """,
-            pretty);
+            pretty
+        );
         Assert.Equal("""{"a":[1,[],{}],"b":{"c":null}}""", Write(Sample));
     }
 

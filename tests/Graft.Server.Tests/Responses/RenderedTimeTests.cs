@@ -24,7 +24,8 @@ public sealed class RenderedTimeTests
     [InlineData("2024-01-02 03:04:05.")]
     [InlineData("2024-01-02 03:04:05.1234567890")]
     [InlineData("2024-01-02 03:04:05+99:00")]
-    public void Invalid_times_are_not_rendered(string text) => Assert.Null(RenderedTime.Of(Encoding.UTF8.GetBytes(text)));
+    public void Invalid_times_are_not_rendered(string text) =>
+        Assert.Null(RenderedTime.Of(Encoding.UTF8.GetBytes(text)));
 
     [Theory]
     [InlineData(0, "1970-01-01T00:00:00Z")]
@@ -32,5 +33,6 @@ public sealed class RenderedTimeTests
     [InlineData(1_704_164_645_120, "2024-01-02T03:04:05.12Z")]
     [InlineData(long.MaxValue, null)]
     [InlineData(-1, "1969-12-31T23:59:59Z")]
-    public void An_integer_is_seconds_or_milliseconds(long value, string? rendered) => Assert.Equal(rendered, RenderedTime.Of(value));
+    public void An_integer_is_seconds_or_milliseconds(long value, string? rendered) =>
+        Assert.Equal(rendered, RenderedTime.Of(value));
 }

@@ -17,7 +17,15 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
     private const string Nobody = "nobody tries it: add a row to AccessTests";
 
     private static readonly string[] Letters =
-        ["no login", "no permission", "`read`", "`write`", "both", "both of one table", "`admin`"];
+    [
+        "no login",
+        "no permission",
+        "`read`",
+        "`write`",
+        "both",
+        "both of one table",
+        "`admin`",
+    ];
 
     private GraftServer Server => cluster.First.Server;
 
@@ -37,7 +45,8 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
 
     private string Write()
     {
-        var page = new StringBuilder("""
+        var page = new StringBuilder(
+            """
             # Who may do what
 
             All that a server serves, made from its code by `AccessPageTests`. `AccessTests` try each request with each
@@ -47,7 +56,8 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
             ## HTTP, libSQL's protocol, gRPC
 
 
-            """);
+            """
+        );
         List<(string What, string? Let)> served = [];
         Dictionary<string, string> tried = Tried();
         foreach (Route route in Server.Routes.Concat(Server.Calls))
@@ -60,7 +70,8 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
         }
 
         WriteGroups(page, Letters, served);
-        page.Append("""
+        page.Append(
+            """
 
             This says who gets further than the login. `/db/…` then checks each statement. Beside these paths:
 
@@ -75,11 +86,15 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
             ## The client protocol
 
 
-            """);
+            """
+        );
         served.Clear();
         Dictionary<string, string> methods = Find(nameof(AccessTests.The_client_protocol_enforces_permissions));
-        foreach (FieldInfo method in typeof(CallMethod).GetFields(
-            BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic))
+        foreach (
+            FieldInfo method in typeof(CallMethod).GetFields(
+                BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic
+            )
+        )
         {
             served.Add(($"`{method.Name}`", methods.GetValueOrDefault($"{method.GetValue(null)}")));
         }
@@ -91,12 +106,14 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
         }
 
         WriteGroups(page, Letters[1..], served);
-        page.Append("""
+        page.Append(
+            """
 
             A connection of kind *peer* or *snapshot*, and each that says it's a node's, takes the cluster's secret
             (`LoginTests`).
 
-            """);
+            """
+        );
         return page.ToString();
     }
 
@@ -106,7 +123,8 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
         foreach (IGrouping<string?, string> group in served.GroupBy(static each => each.Let, static each => each.What))
         {
             string[] who = [.. logins.Where((_, at) => group.Key is { } let && let[at] != '.')];
-            string names = group.Key is null ? Nobody
+            string names =
+                group.Key is null ? Nobody
                 : who.Length == Letters.Length ? "everybody, without a login"
                 : who.Length == Letters.Length - 1 ? "any login"
                 : string.Join(", ", who);
@@ -127,7 +145,8 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
                 string key = $"{row[0]} {route.Path}";
                 string let = (string)row[3]!;
                 tried[key] = tried.TryGetValue(key, out string? other)
-                    ? string.Concat(let.Zip(other, static (one, two) => one == '.' ? two : one)) : let;
+                    ? string.Concat(let.Zip(other, static (one, two) => one == '.' ? two : one))
+                    : let;
             }
         }
 
@@ -138,6 +157,8 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
         Rows(theory).ToDictionary(static row => $"{row[0]}", static row => (string)row[1]!, StringComparer.Ordinal);
 
     private static IEnumerable<object?[]> Rows(string theory) =>
-        typeof(AccessTests).GetMethod(theory)!.GetCustomAttributes<InlineDataAttribute>()
+        typeof(AccessTests)
+            .GetMethod(theory)!
+            .GetCustomAttributes<InlineDataAttribute>()
             .Select(static row => row.Data);
 }

@@ -15,7 +15,14 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     private const string Pipeline = """{"requests":[{"type":"get_autocommit"}]}""";
 
     private static readonly (char Letter, string Name)[] Users =
-        [('n', "none"), ('r', "reader"), ('w', "writer"), ('b', "both"), ('t', "table"), ('a', "root")];
+    [
+        ('n', "none"),
+        ('r', "reader"),
+        ('w', "writer"),
+        ('b', "both"),
+        ('t', "table"),
+        ('a', "root"),
+    ];
 
     // One letter for each admitted account: none, read, write, both, table-level, admin. A dot means denied, and a star
     // means that unauthenticated clients are admitted.
@@ -145,8 +152,15 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
         await MakeAccountsAsync();
         byte[] body = method switch
         {
-            CallMethod.Read => new ReadCall(ReadConsistency.Local, SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT 1")]))).Encode(),
-            CallMethod.Write => new WriteCall(WriteForm.Command, default, SqlWire.Encode(new SqlRequest([new SqlStatement("INSERT INTO missing VALUES(1)")]))).Encode(),
+            CallMethod.Read => new ReadCall(
+                ReadConsistency.Local,
+                SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT 1")]))
+            ).Encode(),
+            CallMethod.Write => new WriteCall(
+                WriteForm.Command,
+                default,
+                SqlWire.Encode(new SqlRequest([new SqlStatement("INSERT INTO missing VALUES(1)")]))
+            ).Encode(),
             _ => [],
         };
 
@@ -220,7 +234,11 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     {
         await MakeAccountsAsync();
         ulong revision = cluster.First.Server.Database.Machine.Accounts.Revision;
-        byte[] promote = new WriteCall(WriteForm.Command, default, SqlWire.Encode(new AccountChange.Put(revision, "both", AccountRights.None.Change("admin", true)!, null))).Encode();
+        byte[] promote = new WriteCall(
+            WriteForm.Command,
+            default,
+            SqlWire.Encode(new AccountChange.Put(revision, "both", AccountRights.None.Change("admin", true)!, null))
+        ).Encode();
         byte[] list = new ReadCall(ReadConsistency.Local, SqlWire.EncodeAccountsQuery()).Encode();
         await using CallConnection both = await OpenAsync(SecuredServer.LoginOf("both"));
         await using CallConnection root = await OpenAsync(SecuredServer.LoginOf("root"));
@@ -237,7 +255,9 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     {
         using var client = new HttpClient();
         using var request = new HttpRequestMessage(
-            new HttpMethod(method), $"http://{cluster.First.Server.Address}{path}");
+            new HttpMethod(method),
+            $"http://{cluster.First.Server.Address}{path}"
+        );
         request.Content = body is null ? null : new StringContent(body, null, "application/json");
         if (path == "/api/v1/login")
         {
@@ -251,21 +271,40 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
         }
 
         HttpResponseMessage answer = await client.SendAsync(
-            request, HttpCompletionOption.ResponseHeadersRead, TestContext.Current.CancellationToken);
-        await (answer.StatusCode == HttpStatusCode.Forbidden
-            ? answer.Content.LoadIntoBufferAsync(TestContext.Current.CancellationToken) : Task.CompletedTask);
+            request,
+            HttpCompletionOption.ResponseHeadersRead,
+            TestContext.Current.CancellationToken
+        );
+        await (
+            answer.StatusCode == HttpStatusCode.Forbidden
+                ? answer.Content.LoadIntoBufferAsync(TestContext.Current.CancellationToken)
+                : Task.CompletedTask
+        );
         return answer;
     }
 
-    private static bool IsForbidden(CallReply reply) => reply.Status == ReplyStatus.Rejected
+    private static bool IsForbidden(CallReply reply) =>
+        reply.Status == ReplyStatus.Rejected
         && FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
         && failure.Reason == RejectReason.Unauthorized;
 
     private static async Task<CallReply> CallAsync(CallConnection connection, ushort method, byte[] body) =>
-        await connection.CallAsync(method, GraftNode.DefaultGroup, body, TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        await connection.CallAsync(
+            method,
+            GraftNode.DefaultGroup,
+            body,
+            TimeSpan.FromSeconds(10),
+            TestContext.Current.CancellationToken
+        );
 
-    private ValueTask<CallConnection> OpenAsync(Credential? credential) => CallConnection.OpenAsync(
-        new CallConnectionOptions { Credential = credential }, new SocketNetwork(), cluster.First.Server.Address, TimeProvider.System, TestContext.Current.CancellationToken);
+    private ValueTask<CallConnection> OpenAsync(Credential? credential) =>
+        CallConnection.OpenAsync(
+            new CallConnectionOptions { Credential = credential },
+            new SocketNetwork(),
+            cluster.First.Server.Address,
+            TimeProvider.System,
+            TestContext.Current.CancellationToken
+        );
 
     private async Task MakeAccountsAsync()
     {

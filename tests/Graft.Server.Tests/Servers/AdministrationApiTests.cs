@@ -8,7 +8,8 @@ public sealed class AdministrationApiTests : IAsyncLifetime
 {
     private TestServer _server = null!;
 
-    public async ValueTask InitializeAsync() => _server = await TestServer.StartAsync(static options => options.Name = "fiona");
+    public async ValueTask InitializeAsync() =>
+        _server = await TestServer.StartAsync(static options => options.Name = "fiona");
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
@@ -31,7 +32,8 @@ public sealed class AdministrationApiTests : IAsyncLifetime
     [InlineData("/status?key=http.auth", "200 \"disabled\"")]
     [InlineData("/status?key=http.tls.enabled", "200 \"false\"")]
     [InlineData("/status?key=store.raft.last_snapshot_index", "200 0")]
-    public async Task A_key_filters_the_status(string path, string answer) => Assert.Equal(answer, await _server.Client.GetAsync(path));
+    public async Task A_key_filters_the_status(string path, string answer) =>
+        Assert.Equal(answer, await _server.Client.GetAsync(path));
 
     [Fact]
     public async Task Nodes_come_by_id_or_as_a_list()
@@ -43,7 +45,15 @@ public sealed class AdministrationApiTests : IAsyncLifetime
         JsonElement leader = Parse(await _server.Client.GetAsync("/leader"));
 
         Assert.Equal(old.GetProperty(id).GetRawText(), list.GetProperty("nodes")[0].GetRawText());
-        Assert.Equal((id, true, true, true), (Text(leader, "id"), leader.GetProperty("voter").GetBoolean(), leader.GetProperty("reachable").GetBoolean(), leader.GetProperty("leader").GetBoolean()));
+        Assert.Equal(
+            (id, true, true, true),
+            (
+                Text(leader, "id"),
+                leader.GetProperty("voter").GetBoolean(),
+                leader.GetProperty("reachable").GetBoolean(),
+                leader.GetProperty("leader").GetBoolean()
+            )
+        );
         Assert.Equal($"http://{_server.Server.Address}", Text(leader, "api_addr"));
     }
 
@@ -75,7 +85,10 @@ public sealed class AdministrationApiTests : IAsyncLifetime
     public async Task A_node_that_serves_is_ready_and_alive()
     {
         Assert.Equal("200 [+]node ok\n[+]leader ok\n[+]store ok\n[+]db ok", await _server.Client.GetAsync("/readyz"));
-        Assert.Equal("200 [+]node ok\n[+]leader ok\n[+]store ok\n[+]db ok\n[+]sync ok", await _server.Client.GetAsync("/readyz?sync&timeout=5s"));
+        Assert.Equal(
+            "200 [+]node ok\n[+]leader ok\n[+]store ok\n[+]db ok\n[+]sync ok",
+            await _server.Client.GetAsync("/readyz?sync&timeout=5s")
+        );
         Assert.Equal("200 [+]node ok", await _server.Client.GetAsync("/readyz?noleader"));
         Assert.Equal("200 ok", await _server.Client.GetAsync("/livez"));
     }
@@ -104,20 +117,34 @@ public sealed class AdministrationApiTests : IAsyncLifetime
     [InlineData("", "application/json; charset=utf-8")]
     [InlineData(" \n", "application/x-www-form-urlencoded")]
     public async Task A_request_that_names_no_successor_leaves_the_choice_to_the_cluster(string body, string type) =>
-        Assert.StartsWith("500 stepdown: Nobody else can lead", await _server.Client.AskAsync(HttpMethod.Post, "/leader", body, type), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "500 stepdown: Nobody else can lead",
+            await _server.Client.AskAsync(HttpMethod.Post, "/leader", body, type),
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData("application/json")]
     [InlineData("application/json; charset=utf-8")]
     [InlineData("application/x-www-form-urlencoded")]
     public async Task The_successor_is_parsed_regardless_of_content_type(string type) =>
-        Assert.Equal("500 stepdown: node not found in cluster", await _server.Client.AskAsync(HttpMethod.Post, "/leader", """{"id":"nobody"}""", type));
+        Assert.Equal(
+            "500 stepdown: node not found in cluster",
+            await _server.Client.AskAsync(HttpMethod.Post, "/leader", """{"id":"nobody"}""", type)
+        );
 
     [Fact]
     public async Task A_leader_without_followers_cant_step_down()
     {
-        Assert.StartsWith("500 stepdown: ", await _server.Client.PostAsync("/leader?wait", """{"id":"n1"}"""), StringComparison.Ordinal);
-        Assert.Equal("500 stepdown: node not found in cluster", await _server.Client.PostAsync("/leader", """{"id":"nobody"}"""));
+        Assert.StartsWith(
+            "500 stepdown: ",
+            await _server.Client.PostAsync("/leader?wait", """{"id":"n1"}"""),
+            StringComparison.Ordinal
+        );
+        Assert.Equal(
+            "500 stepdown: node not found in cluster",
+            await _server.Client.PostAsync("/leader", """{"id":"nobody"}""")
+        );
     }
 
     [Fact]
@@ -127,8 +154,16 @@ public sealed class AdministrationApiTests : IAsyncLifetime
         Assert.Equal(Unknown, await _server.Client.AskAsync(HttpMethod.Delete, "/remove", """{"id":"n1"}"""));
         Assert.Equal(Unknown, await _server.Client.AskAsync(HttpMethod.Delete, "/remove", """{"id":"2"}"""));
         Assert.Equal(Unknown, await _server.Client.AskAsync(HttpMethod.Delete, "/remove", """{"id":"nobody"}"""));
-        Assert.StartsWith("409 ", await _server.Client.AskAsync(HttpMethod.Delete, "/remove", $$"""{"id":"{{_server.Server.Node.Id}}"}"""), StringComparison.Ordinal);
-        Assert.StartsWith("409 ", await _server.Client.AskAsync(HttpMethod.Delete, "/remove", $$"""{"id":"{{_server.Server.Address}}"}"""), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "409 ",
+            await _server.Client.AskAsync(HttpMethod.Delete, "/remove", $$"""{"id":"{{_server.Server.Node.Id}}"}"""),
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            "409 ",
+            await _server.Client.AskAsync(HttpMethod.Delete, "/remove", $$"""{"id":"{{_server.Server.Address}}"}"""),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -137,7 +172,11 @@ public sealed class AdministrationApiTests : IAsyncLifetime
     [InlineData("""{"id":1}""")]
     [InlineData("""{"id":"n1","force":true}""")]
     public async Task Removal_requires_a_valid_node_id(string body) =>
-        Assert.StartsWith("400 ", await _server.Client.AskAsync(HttpMethod.Delete, "/remove", body), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "400 ",
+            await _server.Client.AskAsync(HttpMethod.Delete, "/remove", body),
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public async Task A_snapshot_is_taken_once_for_the_same_state()
@@ -145,7 +184,10 @@ public sealed class AdministrationApiTests : IAsyncLifetime
         await _server.Client.PostAsync("/db/execute", """["INSERT a"]""");
 
         Assert.Equal("200", await _server.Client.PostAsync("/snapshot?trailing_logs=0"));
-        Assert.Equal($"200 {_server.Server.Node.Group().Applied.Value}", await _server.Client.GetAsync("/status?key=store.raft.last_snapshot_index"));
+        Assert.Equal(
+            $"200 {_server.Server.Node.Group().Applied.Value}",
+            await _server.Client.GetAsync("/status?key=store.raft.last_snapshot_index")
+        );
         Assert.Equal("204", await _server.Client.PostAsync("/snapshot"));
     }
 
@@ -159,8 +201,15 @@ public sealed class AdministrationApiTests : IAsyncLifetime
         string page = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
 
         Assert.Equal("text/plain; version=0.0.4; charset=utf-8", response.Content.Headers.ContentType?.ToString());
-        Assert.Contains($"graft_group_leader{{graft_node=\"{_server.Server.Node.Id}\",graft_group=\"g1\"}} 1\n", page, StringComparison.Ordinal);
-        Assert.Matches("# TYPE graft_write_duration_seconds histogram\ngraft_write_duration_seconds_bucket\\{[^}]*le=\"0.0001\"\\} \\d+\n", page);
+        Assert.Contains(
+            $"graft_group_leader{{graft_node=\"{_server.Server.Node.Id}\",graft_group=\"g1\"}} 1\n",
+            page,
+            StringComparison.Ordinal
+        );
+        Assert.Matches(
+            "# TYPE graft_write_duration_seconds histogram\ngraft_write_duration_seconds_bucket\\{[^}]*le=\"0.0001\"\\} \\d+\n",
+            page
+        );
         Assert.DoesNotContain(other.Server.Node.Id.ToString(), page, StringComparison.Ordinal);
         Assert.Contains("dotnet_gc_collections_total", page, StringComparison.Ordinal);
     }
@@ -207,7 +256,10 @@ public sealed class AdministrationApiTests : IAsyncLifetime
     public async Task A_page_of_another_host_is_kept_out(string host, string origin, int status)
     {
         using HttpResponseMessage response = await _server.Client.SendAsync(
-            HttpMethod.Get, "/livez", headers: [("Host", host), .. origin.Length > 0 ? [("Origin", origin)] : Array.Empty<(string, string)>()]);
+            HttpMethod.Get,
+            "/livez",
+            headers: [("Host", host), .. origin.Length > 0 ? [("Origin", origin)] : Array.Empty<(string, string)>()]
+        );
 
         Assert.Equal(status, (int)response.StatusCode);
     }

@@ -10,15 +10,19 @@ public sealed class ClusterAlarmTests
     {
         await using TestServer left = await TestServer.StartAsync(TestServer.BeCalm);
         TestServer lost = await TestServer.StartAsync(TestServer.BeCalm, left);
-        JsonNode whole = await UntilAsync(left, static cluster => (int)cluster["quorum"]!["voters"]! == 2
-            && (string?)cluster["health"] == "HEALTHY" && Ids(cluster).Contains("no-tolerance"));
+        JsonNode whole = await UntilAsync(left, static cluster =>
+            (int)cluster["quorum"]!["voters"]! == 2
+            && (string?)cluster["health"] == "HEALTHY"
+            && Ids(cluster).Contains("no-tolerance")
+        );
         Assert.Equal(0, (int)whole["can_lose"]!);
 
         await lost.DisposeAsync();
         JsonNode alone = await UntilAsync(left, static cluster => (string?)cluster["health"] == "NO QUORUM");
 
         Assert.Contains("no-quorum", Ids(alone));
-        JsonNode down = alone["alarms"]!.AsArray()
+        JsonNode down = alone["alarms"]!
+            .AsArray()
             .Single(alarm => (string?)alarm!["id"] == $"down {lost.Server.Node.Id}")!;
         Assert.StartsWith("start it again", (string?)down["why"], StringComparison.Ordinal);
         Assert.DoesNotContain("remove", (string?)down["command"], StringComparison.Ordinal);

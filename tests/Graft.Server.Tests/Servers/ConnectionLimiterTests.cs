@@ -32,7 +32,11 @@ public sealed class ConnectionLimiterTests
 
             Assert.Equal("200 ok", await server.Client.GetAsync("/livez"));
             await using TestServer joined = await TestServer.StartAsync(TestServer.BeCalm, server);
-            Assert.StartsWith("200 ", await joined.Client.PostAsync("/db/execute", """["INSERT a"]"""), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "200 ",
+                await joined.Client.PostAsync("/db/execute", """["INSERT a"]"""),
+                StringComparison.Ordinal
+            );
         }
         finally
         {

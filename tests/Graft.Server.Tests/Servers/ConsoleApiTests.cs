@@ -19,7 +19,8 @@ public sealed class ConsoleApiTests(SecuredServer cluster) : IClassFixture<Secur
                 id INTEGER PRIMARY KEY, person INTEGER REFERENCES people(id) ON DELETE CASCADE, sum REAL)
             """,
             "CREATE UNIQUE INDEX IF NOT EXISTS orders_sum ON orders(sum, abs(person))",
-            "CREATE TRIGGER IF NOT EXISTS guard AFTER DELETE ON orders BEGIN SELECT 1; END");
+            "CREATE TRIGGER IF NOT EXISTS guard AFTER DELETE ON orders BEGIN SELECT 1; END"
+        );
     }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
@@ -65,7 +66,8 @@ public sealed class ConsoleApiTests(SecuredServer cluster) : IClassFixture<Secur
             """
             INSERT INTO people(name)
             WITH r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r WHERE n < 1000) SELECT 'Ada' FROM r
-            """);
+            """
+        );
 
         JsonNode people = (await AskAsync("root", "/api/v1/schema?sizes"))["tables"]![1]!;
 
@@ -118,15 +120,22 @@ public sealed class ConsoleApiTests(SecuredServer cluster) : IClassFixture<Secur
         Assert.StartsWith(
             "403 ",
             await cluster.First.Client.AskAsync(
-                HttpMethod.Get, "/api/v1/statements", headers: SecuredServer.Basic("clerk")),
-            StringComparison.Ordinal);
+                HttpMethod.Get,
+                "/api/v1/statements",
+                headers: SecuredServer.Basic("clerk")
+            ),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task The_log_has_the_values_of_a_write()
     {
         await AskAsync(
-            "root", "/db/execute", """[["INSERT INTO people(name, id) VALUES (?, :id)", "O'Hara", {"id":77000}]]""");
+            "root",
+            "/db/execute",
+            """[["INSERT INTO people(name, id) VALUES (?, :id)", "O'Hara", {"id":77000}]]"""
+        );
 
         JsonNode entry = (await AskAsync("root", "/api/v1/log?count=1"))["entries"]![0]!;
 
@@ -152,8 +161,7 @@ public sealed class ConsoleApiTests(SecuredServer cluster) : IClassFixture<Secur
         do
         {
             history = await AskAsync("clerk", "/api/v1/metrics/history");
-        }
-        while (history["series"]!["writes"]!["values"]!.AsArray().Count == 0);
+        } while (history["series"]!["writes"]!["values"]!.AsArray().Count == 0);
 
         int[] lengths =
         [
@@ -168,14 +176,21 @@ public sealed class ConsoleApiTests(SecuredServer cluster) : IClassFixture<Secur
     private async Task WriteAsync(params string[] statements)
     {
         JsonNode answer = await AskAsync(
-            "root", "/db/execute", new JsonArray([.. statements.Select(static sql => (JsonNode)sql)]).ToJsonString());
+            "root",
+            "/db/execute",
+            new JsonArray([.. statements.Select(static sql => (JsonNode)sql)]).ToJsonString()
+        );
         Assert.DoesNotContain("error", answer.ToJsonString(), StringComparison.Ordinal);
     }
 
     private async Task<JsonNode> AskAsync(string user, string path, string? body = null)
     {
         string answer = await cluster.First.Client.AskAsync(
-            body is null ? HttpMethod.Get : HttpMethod.Post, path, body, headers: SecuredServer.Basic(user));
+            body is null ? HttpMethod.Get : HttpMethod.Post,
+            path,
+            body,
+            headers: SecuredServer.Basic(user)
+        );
         Assert.StartsWith("200 ", answer, StringComparison.Ordinal);
         return JsonNode.Parse(answer[4..])!;
     }

@@ -74,11 +74,12 @@ public sealed partial class ConsolePageTests : IAsyncLifetime
     [Fact]
     public void Files_are_immutable_only_under_the_current_version_path()
     {
-        Dictionary<string, byte[]> Files(string script) => new(StringComparer.Ordinal)
-        {
-            ["index.html"] = Encoding.UTF8.GetBytes("<script src=\"app.js\"></script>"),
-            ["app.js"] = Encoding.UTF8.GetBytes(script),
-        };
+        Dictionary<string, byte[]> Files(string script) =>
+            new(StringComparer.Ordinal)
+            {
+                ["index.html"] = Encoding.UTF8.GetBytes("<script src=\"app.js\"></script>"),
+                ["app.js"] = Encoding.UTF8.GetBytes(script),
+            };
 
         var before = new ConsoleFiles(Files("1"));
         var after = new ConsoleFiles(Files("2"));
@@ -98,8 +99,9 @@ public sealed partial class ConsolePageTests : IAsyncLifetime
     [Fact]
     public async Task The_console_can_be_disabled()
     {
-        await using TestServer server = await TestServer.StartAsync(
-            static options => options.ConsoleMode = ConsoleMode.Off);
+        await using TestServer server = await TestServer.StartAsync(static options =>
+            options.ConsoleMode = ConsoleMode.Off
+        );
 
         Assert.StartsWith("404 ", await server.Client.GetAsync("/ui/"), StringComparison.Ordinal);
     }

@@ -16,38 +16,56 @@ public sealed class DataApiTests : IAsyncLifetime
     [Fact]
     public async Task A_write_returns_an_rqlite_response_and_its_log_index()
     {
-        using HttpResponseMessage response = await _server.Client.SendAsync(HttpMethod.Post, "/db/execute", """["CREATE a",["INSERT a",1]]""");
+        using HttpResponseMessage response = await _server.Client.SendAsync(
+            HttpMethod.Post,
+            "/db/execute",
+            """["CREATE a",["INSERT a",1]]"""
+        );
 
         Assert.Equal(
             """{"results":[{},{"last_insert_id":2,"rows_affected":1}]}""",
-            await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
+            await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
+        );
         Assert.Equal("application/json", response.Content.Headers.ContentType?.MediaType);
         Assert.Equal(_server.Server.Address.ToString(), HttpCaller.Header(response, "X-RQLITE-SERVED-BY"));
         Assert.Equal(HttpApi.Version, HttpCaller.Header(response, "X-RQLITE-VERSION"));
-        Assert.Equal(_server.Server.Node.Group().Applied.Value, ulong.Parse(HttpCaller.Header(response, "X-Graft-Index")!, CultureInfo.InvariantCulture));
+        Assert.Equal(
+            _server.Server.Node.Group().Applied.Value,
+            ulong.Parse(HttpCaller.Header(response, "X-Graft-Index")!, CultureInfo.InvariantCulture)
+        );
         Assert.Equal(["CREATE a\nINSERT a"], _server.Machine.Applied);
     }
 
     [Fact]
     public async Task The_response_includes_the_log_index_on_request() =>
-        Assert.Matches("""^200 \{"results":\[\{\}\],"raft_index":\d+\}$""", await _server.Client.PostAsync("/db/execute?raft_index", """["CREATE a"]"""));
+        Assert.Matches(
+            """^200 \{"results":\[\{\}\],"raft_index":\d+\}$""",
+            await _server.Client.PostAsync("/db/execute?raft_index", """["CREATE a"]""")
+        );
 
     [Fact]
     public async Task Timings_say_how_long_the_request_took() =>
-        Assert.Matches("""^200 \{"results":\[\{"time":([0-9.e-]+)\}\],"time":\1\}$""", await _server.Client.PostAsync("/db/execute?timings", """["CREATE a"]"""));
+        Assert.Matches(
+            """^200 \{"results":\[\{"time":([0-9.e-]+)\}\],"time":\1\}$""",
+            await _server.Client.PostAsync("/db/execute?timings", """["CREATE a"]""")
+        );
 
     [Fact]
     public async Task An_error_of_SQL_is_a_result() =>
         Assert.Equal(
             """200 {"results":[{"error":"near \"oops\": syntax error"},{"last_insert_id":2,"rows_affected":1}]}""",
-            await _server.Client.PostAsync("/db/execute", """["oops","INSERT a"]"""));
+            await _server.Client.PostAsync("/db/execute", """["oops","INSERT a"]""")
+        );
 
     [Fact]
     public async Task In_a_transaction_nothing_follows_an_error()
     {
         string answer = await _server.Client.PostAsync("/db/execute?transaction", """["INSERT a","oops","INSERT b"]""");
 
-        Assert.Equal("""200 {"results":[{"last_insert_id":1,"rows_affected":1},{"error":"near \"oops\": syntax error"}]}""", answer);
+        Assert.Equal(
+            """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"error":"near \"oops\": syntax error"}]}""",
+            answer
+        );
         Assert.True(_server.Database.Requests.Single().AllOrNothing);
     }
 
@@ -56,7 +74,8 @@ public sealed class DataApiTests : IAsyncLifetime
     {
         Assert.Equal(
             """200 {"results":[{"last_insert_id":1,"rows_affected":1}]}""",
-            await _server.Client.AskAsync(HttpMethod.Post, "/db/execute", "INSERT [\"a\"]", "text/plain; charset=utf-8"));
+            await _server.Client.AskAsync(HttpMethod.Post, "/db/execute", "INSERT [\"a\"]", "text/plain; charset=utf-8")
+        );
         Assert.Equal(["INSERT [\"a\"]"], _server.Machine.Applied);
     }
 
@@ -66,7 +85,13 @@ public sealed class DataApiTests : IAsyncLifetime
     {
         Assert.Equal(
             """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"last_insert_id":2,"rows_affected":1}]}""",
-            await _server.Client.AskAsync(HttpMethod.Post, "/db/execute", "\n [\"INSERT a\", [\"INSERT b\"]]", "text/plain;charset=UTF-8"));
+            await _server.Client.AskAsync(
+                HttpMethod.Post,
+                "/db/execute",
+                "\n [\"INSERT a\", [\"INSERT b\"]]",
+                "text/plain;charset=UTF-8"
+            )
+        );
         Assert.Equal(["INSERT a\nINSERT b"], _server.Machine.Applied);
     }
 
@@ -82,7 +107,10 @@ public sealed class DataApiTests : IAsyncLifetime
             using HttpResponseMessage response = await _server.Client.SendAsync(HttpMethod.Post, path, body);
             string text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
 
-            Assert.Equal($"{answer}\n", string.Create(CultureInfo.InvariantCulture, $"{(int)response.StatusCode} {text}"));
+            Assert.Equal(
+                $"{answer}\n",
+                string.Create(CultureInfo.InvariantCulture, $"{(int)response.StatusCode} {text}")
+            );
             Assert.Equal("text/plain", response.Content.Headers.ContentType?.MediaType);
         }
 
@@ -92,7 +120,10 @@ public sealed class DataApiTests : IAsyncLifetime
     [Fact]
     public async Task A_query_can_be_passed_in_the_URL()
     {
-        using HttpResponseMessage response = await _server.Client.SendAsync(HttpMethod.Get, "/db/query?q=SELECT%20x&pretty");
+        using HttpResponseMessage response = await _server.Client.SendAsync(
+            HttpMethod.Get,
+            "/db/query?q=SELECT%20x&pretty"
+        );
 
         Assert.Equal(
             """
@@ -114,7 +145,8 @@ public sealed class DataApiTests : IAsyncLifetime
                 ]
             }
             """,
-            await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
+            await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
+        );
         Assert.Equal("lease", HttpCaller.Header(response, "X-Graft-Level"));
     }
 
@@ -123,16 +155,28 @@ public sealed class DataApiTests : IAsyncLifetime
     [InlineData("/db/query?q=", "400 query parameter not set")]
     [InlineData("/db/query?q=SELECT+x&timeout=soon", "400 timeout is not a valid duration")]
     [InlineData("/db/query?q=SELECT+x&max_rows=0", "400 max_rows is from 1 to 2147483647")]
-    [InlineData("/db/query?q=INSERT+x", """200 {"results":[{"error":"attempt to change database via query operation"}]}""")]
-    [InlineData("/db/queryable?q=SELECT+x", """200 {"results":[{"columns":["x"],"types":["integer"],"values":[[1]]}]}""")]
-    public async Task URL_parameters_are_validated(string path, string answer) => Assert.Equal(answer, await _server.Client.GetAsync(path));
+    [InlineData(
+        "/db/query?q=INSERT+x",
+        """200 {"results":[{"error":"attempt to change database via query operation"}]}"""
+    )]
+    [InlineData(
+        "/db/queryable?q=SELECT+x",
+        """200 {"results":[{"columns":["x"],"types":["integer"],"values":[[1]]}]}"""
+    )]
+    public async Task URL_parameters_are_validated(string path, string answer) =>
+        Assert.Equal(answer, await _server.Client.GetAsync(path));
 
     [Fact]
     public async Task Limits_and_levels_reach_the_database()
     {
-        await _server.Client.GetAsync("/db/query?q=SELECT+x&level=none&freshness=5s&db_timeout=2s&max_rows=7&max_bytes=1000");
+        await _server.Client.GetAsync(
+            "/db/query?q=SELECT+x&level=none&freshness=5s&db_timeout=2s&max_rows=7&max_bytes=1000"
+        );
 
-        Assert.Equal((ReadConsistencyKind.Bounded, TimeSpan.FromSeconds(5)), (_server.Database.LastConsistency.Kind, _server.Database.LastConsistency.Age));
+        Assert.Equal(
+            (ReadConsistencyKind.Bounded, TimeSpan.FromSeconds(5)),
+            (_server.Database.LastConsistency.Kind, _server.Database.LastConsistency.Age)
+        );
         SqlQuery query = _server.Database.LastQuery!;
         Assert.Equal((TimeSpan.FromSeconds(2), 7, 1000), (query.TimeMax, query.RowsMax, query.AnswerBytesMax));
     }
@@ -178,7 +222,11 @@ public sealed class DataApiTests : IAsyncLifetime
                 allowed.Enqueue(query.AnswerBytesMax);
             }
 
-            (first.Task.IsCompleted ? another : isWanted ? first : null)?.TrySetResult();
+            (
+                first.Task.IsCompleted ? another
+                : isWanted ? first
+                : null
+            )?.TrySetResult();
             return isWanted ? end.Task : Task.CompletedTask;
         };
 
@@ -197,13 +245,23 @@ public sealed class DataApiTests : IAsyncLifetime
     [Fact]
     public async Task A_read_at_a_writes_index_sees_that_write()
     {
-        using HttpResponseMessage written = await _server.Client.SendAsync(HttpMethod.Post, "/db/execute", """["INSERT a"]""");
+        using HttpResponseMessage written = await _server.Client.SendAsync(
+            HttpMethod.Post,
+            "/db/execute",
+            """["INSERT a"]"""
+        );
         string index = HttpCaller.Header(written, "X-Graft-Index")!;
 
-        using HttpResponseMessage read = await _server.Client.SendAsync(HttpMethod.Get, $"/db/query?q=SELECT+x&min_index={index}");
+        using HttpResponseMessage read = await _server.Client.SendAsync(
+            HttpMethod.Get,
+            $"/db/query?q=SELECT+x&min_index={index}"
+        );
 
         Assert.Equal("at_least", HttpCaller.Header(read, "X-Graft-Level"));
-        Assert.True(ulong.Parse(HttpCaller.Header(read, "X-Graft-Index")!, CultureInfo.InvariantCulture) >= ulong.Parse(index, CultureInfo.InvariantCulture));
+        Assert.True(
+            ulong.Parse(HttpCaller.Header(read, "X-Graft-Index")!, CultureInfo.InvariantCulture)
+                >= ulong.Parse(index, CultureInfo.InvariantCulture)
+        );
     }
 
     [Fact]
@@ -211,7 +269,10 @@ public sealed class DataApiTests : IAsyncLifetime
     {
         _server.Database.Next = new ReadFailedException(RejectReason.NoLeader, "nobody leads");
 
-        Assert.Equal("""200 {"results":[],"error":"stale read"}""", await _server.Client.GetAsync("/db/query?q=SELECT+x&level=none&freshness=1s"));
+        Assert.Equal(
+            """200 {"results":[],"error":"stale read"}""",
+            await _server.Client.GetAsync("/db/query?q=SELECT+x&level=none&freshness=1s")
+        );
     }
 
     [Fact]
@@ -219,16 +280,25 @@ public sealed class DataApiTests : IAsyncLifetime
     {
         string answer = await _server.Client.PostAsync("/db/request", """["INSERT a","SELECT b"]""");
 
-        Assert.Equal("""200 {"results":[{"last_insert_id":1,"rows_affected":1},{"columns":["b"],"types":["integer"],"values":[[1]]}]}""", answer);
+        Assert.Equal(
+            """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"columns":["b"],"types":["integer"],"values":[[1]]}]}""",
+            answer
+        );
         Assert.Equal(["INSERT a\nSELECT b"], _server.Machine.Applied);
     }
 
     [Fact]
     public async Task Reads_alone_cost_no_entry()
     {
-        string answer = await _server.Client.PostAsync("/db/request?associative", """["SELECT a"," -- b\n select c"]""");
+        string answer = await _server.Client.PostAsync(
+            "/db/request?associative",
+            """["SELECT a"," -- b\n select c"]"""
+        );
 
-        Assert.Equal("""200 {"results":[{"types":{"a":"integer"},"rows":[{"a":1}]},{"error":"near \" -- b\n select c\": syntax error"}]}""", answer);
+        Assert.Equal(
+            """200 {"results":[{"types":{"a":"integer"},"rows":[{"a":1}]},{"error":"near \" -- b\n select c\": syntax error"}]}""",
+            answer
+        );
         Assert.Empty(_server.Machine.Applied);
     }
 
@@ -245,12 +315,18 @@ public sealed class DataApiTests : IAsyncLifetime
     [Fact]
     public async Task An_NDJSON_response_has_an_end_marker()
     {
-        using HttpResponseMessage response = await _server.Client.SendAsync(HttpMethod.Post, "/db/query", """["SELECT a"]""", headers: ("Accept", "application/x-ndjson"));
+        using HttpResponseMessage response = await _server.Client.SendAsync(
+            HttpMethod.Post,
+            "/db/query",
+            """["SELECT a"]""",
+            headers: ("Accept", "application/x-ndjson")
+        );
 
         Assert.Equal("application/x-ndjson", response.Content.Headers.ContentType?.MediaType);
         Assert.Matches(
             "^\\{\"item\":0,\"columns\":\\[\"a\"\\],\"types\":\\[\"integer\"\\]\\}\n\\[1\\]\n\\{\"end\":true,\"level\":\"lease\",\"index\":\\d+\\}\n$",
-            await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
+            await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
+        );
     }
 
     [Fact]
@@ -258,7 +334,8 @@ public sealed class DataApiTests : IAsyncLifetime
     {
         Assert.Equal(
             """200 {"results":[{"last_insert_id":1,"rows_affected":1}]}""",
-            await _server.Client.AskAsync(HttpMethod.Post, "/db/load", "INSERT a;\nINSERT b;", "text/plain"));
+            await _server.Client.AskAsync(HttpMethod.Post, "/db/load", "INSERT a;\nINSERT b;", "text/plain")
+        );
         Assert.True(_server.Database.Requests.Single().AllOrNothing);
     }
 
@@ -271,12 +348,22 @@ public sealed class DataApiTests : IAsyncLifetime
 
         Task<string> loading = _server.Client.AskAsync(HttpMethod.Post, "/db/load", text, "text/plain");
         await _server.Database.Entered.Task;
-        Assert.Equal("""200 {"under_way":true,"size":600000,"replicated":1000}""", await _server.Client.GetAsync("/api/v1/load"));
-        Assert.StartsWith("503 ", await _server.Client.AskAsync(HttpMethod.Post, "/db/load", text, "text/plain"), StringComparison.Ordinal);
+        Assert.Equal(
+            """200 {"under_way":true,"size":600000,"replicated":1000}""",
+            await _server.Client.GetAsync("/api/v1/load")
+        );
+        Assert.StartsWith(
+            "503 ",
+            await _server.Client.AskAsync(HttpMethod.Post, "/db/load", text, "text/plain"),
+            StringComparison.Ordinal
+        );
         gate.SetResult();
 
         Assert.Equal("""200 {"results":[{"last_insert_id":1,"rows_affected":1}]}""", await loading);
-        Assert.Equal("""200 {"under_way":false,"size":0,"replicated":0}""", await _server.Client.GetAsync("/api/v1/load"));
+        Assert.Equal(
+            """200 {"under_way":false,"size":0,"replicated":0}""",
+            await _server.Client.GetAsync("/api/v1/load")
+        );
     }
 
     /// <summary>The error codes are for a full disk and an exceeded disk quota.</summary>
@@ -285,19 +372,34 @@ public sealed class DataApiTests : IAsyncLifetime
     [InlineData(122, 69, 0x8007050F)]
     public async Task A_load_on_a_full_disk_is_rejected_like_any_write(int linux, int mac, uint windows)
     {
-        _server.Database.Next = new IOException("No room", OperatingSystem.IsWindows() ? unchecked((int)windows) : OperatingSystem.IsMacOS() ? mac : linux);
-        using HttpResponseMessage response = await _server.Client.SendAsync(HttpMethod.Post, "/db/load", new string('\n', 600_000), "text/plain");
+        _server.Database.Next = new IOException(
+            "No room",
+            OperatingSystem.IsWindows() ? unchecked((int)windows)
+                : OperatingSystem.IsMacOS() ? mac
+                : linux
+        );
+        using HttpResponseMessage response = await _server.Client.SendAsync(
+            HttpMethod.Post,
+            "/db/load",
+            new string('\n', 600_000),
+            "text/plain"
+        );
 
         Assert.Equal(System.Net.HttpStatusCode.InsufficientStorage, response.StatusCode);
         Assert.Equal("rejected", HttpCaller.Header(response, "X-Graft-Outcome"));
-        Assert.Contains("free space", await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken), StringComparison.Ordinal);
+        Assert.Contains(
+            "free space",
+            await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Nothing_is_rewritten() =>
         Assert.Equal(
             """200 {"results":[{"original":"SELECT random()","rewritten":"SELECT random()"}]}""",
-            await _server.Client.PostAsync("/db/sql", """["SELECT random()"]"""));
+            await _server.Client.PostAsync("/db/sql", """["SELECT random()"]""")
+        );
 
     /// <summary>The response is sent in chunks, which must not split a character.</summary>
     [Fact]
@@ -315,16 +417,37 @@ public sealed class DataApiTests : IAsyncLifetime
     public async Task A_write_repeated_with_the_same_idempotency_key_applies_once()
     {
         string opened = await _server.Client.PostAsync("/api/v1/sessions?lifetime=1m");
-        string session = System.Text.Json.JsonDocument.Parse(opened[4..]).RootElement.GetProperty("session").GetString()!;
+        string session = System
+            .Text.Json.JsonDocument.Parse(opened[4..])
+            .RootElement.GetProperty("session")
+            .GetString()!;
         Assert.StartsWith("201 ", opened, StringComparison.Ordinal);
 
-        string first = await _server.Client.AskAsync(HttpMethod.Post, "/db/execute?raft_index", """["INSERT a"]""", headers: ("Idempotency-Key", $"{session}/1"));
-        string again = await _server.Client.AskAsync(HttpMethod.Post, "/db/execute?raft_index", """["INSERT a"]""", headers: ("Idempotency-Key", $"\"{session}/1\""));
-        await _server.Client.AskAsync(HttpMethod.Post, "/db/execute", """["INSERT b"]""", headers: ("Idempotency-Key", $"{session}/2"));
+        string first = await _server.Client.AskAsync(
+            HttpMethod.Post,
+            "/db/execute?raft_index",
+            """["INSERT a"]""",
+            headers: ("Idempotency-Key", $"{session}/1")
+        );
+        string again = await _server.Client.AskAsync(
+            HttpMethod.Post,
+            "/db/execute?raft_index",
+            """["INSERT a"]""",
+            headers: ("Idempotency-Key", $"\"{session}/1\"")
+        );
+        await _server.Client.AskAsync(
+            HttpMethod.Post,
+            "/db/execute",
+            """["INSERT b"]""",
+            headers: ("Idempotency-Key", $"{session}/2")
+        );
 
         Assert.Equal(first, again);
         Assert.Equal(["INSERT a", "INSERT b"], _server.Machine.Applied);
-        Assert.Matches("""^200 \{"outcome":"applied","index":\d+\}$""", await _server.Client.GetAsync($"/api/v1/outcome?session={session}&sequence=2"));
+        Assert.Matches(
+            """^200 \{"outcome":"applied","index":\d+\}$""",
+            await _server.Client.GetAsync($"/api/v1/outcome?session={session}&sequence=2")
+        );
     }
 
     [Theory]
@@ -332,7 +455,12 @@ public sealed class DataApiTests : IAsyncLifetime
     [InlineData("")]
     public async Task A_malformed_idempotency_key_is_rejected(string key)
     {
-        string answer = await _server.Client.AskAsync(HttpMethod.Post, "/db/execute", """["INSERT a"]""", headers: ("Idempotency-Key", key));
+        string answer = await _server.Client.AskAsync(
+            HttpMethod.Post,
+            "/db/execute",
+            """["INSERT a"]""",
+            headers: ("Idempotency-Key", key)
+        );
 
         Assert.StartsWith("400 Idempotency-Key is <session>/<number>", answer, StringComparison.Ordinal);
         Assert.Empty(_server.Machine.Applied);
@@ -342,15 +470,31 @@ public sealed class DataApiTests : IAsyncLifetime
     public async Task An_outcome_query_requires_a_session_and_sequence_number()
     {
         string opened = await _server.Client.PostAsync("/api/v1/sessions");
-        string session = System.Text.Json.JsonDocument.Parse(opened[4..]).RootElement.GetProperty("session").GetString()!;
+        string session = System
+            .Text.Json.JsonDocument.Parse(opened[4..])
+            .RootElement.GetProperty("session")
+            .GetString()!;
 
         foreach (string query in (string[])[$"session={session}", $"session={session}&number=0", "sequence=0", ""])
         {
-            Assert.StartsWith("400 say entry=", await _server.Client.GetAsync($"/api/v1/outcome?{query}"), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "400 say entry=",
+                await _server.Client.GetAsync($"/api/v1/outcome?{query}"),
+                StringComparison.Ordinal
+            );
         }
 
         // If those queries had defaulted to sequence number 0, this write would now be rejected.
-        Assert.StartsWith("200 ", await _server.Client.AskAsync(HttpMethod.Post, "/db/execute", """["INSERT a"]""", headers: ("Idempotency-Key", $"{session}/0")), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 ",
+            await _server.Client.AskAsync(
+                HttpMethod.Post,
+                "/db/execute",
+                """["INSERT a"]""",
+                headers: ("Idempotency-Key", $"{session}/0")
+            ),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -358,19 +502,35 @@ public sealed class DataApiTests : IAsyncLifetime
     [InlineData("soon")]
     [InlineData("8761h")]
     public async Task An_invalid_session_lifetime_is_rejected(string lifetime) =>
-        Assert.StartsWith("400 lifetime is a duration", await _server.Client.PostAsync($"/api/v1/sessions?lifetime={lifetime}"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "400 lifetime is a duration",
+            await _server.Client.PostAsync($"/api/v1/sessions?lifetime={lifetime}"),
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public async Task A_session_that_isnt_known_is_a_conflict() =>
         Assert.StartsWith(
-            "409 ", await _server.Client.AskAsync(HttpMethod.Post, "/db/execute", """["INSERT a"]""", headers: ("Idempotency-Key", "999999/1")), StringComparison.Ordinal);
+            "409 ",
+            await _server.Client.AskAsync(
+                HttpMethod.Post,
+                "/db/execute",
+                """["INSERT a"]""",
+                headers: ("Idempotency-Key", "999999/1")
+            ),
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public async Task A_write_whose_outcome_isnt_known_says_how_to_ask_for_it()
     {
         _server.Database.Next = new UnknownOutcomeException("nobody answered", new WriteId(EntryId.Of(3, 17), 5, 2));
 
-        using HttpResponseMessage response = await _server.Client.SendAsync(HttpMethod.Post, "/db/execute", """["INSERT a"]""");
+        using HttpResponseMessage response = await _server.Client.SendAsync(
+            HttpMethod.Post,
+            "/db/execute",
+            """["INSERT a"]"""
+        );
 
         Assert.Equal(System.Net.HttpStatusCode.GatewayTimeout, response.StatusCode);
         Assert.Equal("unknown", HttpCaller.Header(response, "X-Graft-Outcome"));
@@ -386,10 +546,17 @@ public sealed class DataApiTests : IAsyncLifetime
     public async Task A_write_that_is_rejected_says_that_nothing_happened(RejectReason reason, string answer)
     {
         _server.Database.Next = new RejectedException(reason, "late");
-        using HttpResponseMessage response = await _server.Client.SendAsync(HttpMethod.Post, "/db/execute", """["INSERT a"]""");
+        using HttpResponseMessage response = await _server.Client.SendAsync(
+            HttpMethod.Post,
+            "/db/execute",
+            """["INSERT a"]"""
+        );
 
         string text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
-        Assert.Equal(answer, string.Create(CultureInfo.InvariantCulture, $"{(int)response.StatusCode} {text.TrimEnd()}"));
+        Assert.Equal(
+            answer,
+            string.Create(CultureInfo.InvariantCulture, $"{(int)response.StatusCode} {text.TrimEnd()}")
+        );
         Assert.Equal("rejected", HttpCaller.Header(response, "X-Graft-Outcome"));
     }
 
@@ -397,7 +564,11 @@ public sealed class DataApiTests : IAsyncLifetime
     public async Task An_overload_response_has_a_Retry_After_header()
     {
         _server.Database.Next = new OverloadedException("full", TimeSpan.FromSeconds(2.5));
-        using HttpResponseMessage response = await _server.Client.SendAsync(HttpMethod.Post, "/db/execute", """["INSERT a"]""");
+        using HttpResponseMessage response = await _server.Client.SendAsync(
+            HttpMethod.Post,
+            "/db/execute",
+            """["INSERT a"]"""
+        );
 
         Assert.Equal("3", HttpCaller.Header(response, "Retry-After"));
     }

@@ -50,15 +50,17 @@ public sealed class EarlyLoginTests : IDisposable
 
         Assert.Equal(Starting, await AskAsync(node, SecuredServer.Bearer(token)));
         Assert.Equal(Starting, await AskAsync(node, SecuredServer.Basic("ada")));
-        HelloRefusedException refused =
-            await Assert.ThrowsAsync<HelloRefusedException>(() => GreetAsync(node, Credential.OfToken(token)));
+        HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(() =>
+            GreetAsync(node, Credential.OfToken(token))
+        );
         Assert.Equal(RefusalCode.NotReady, refused.Refusal.Code);
         await GreetAsync(node, Credential.OfSecret(Secret));
 
         _accounts = new AccountList(
             1,
             AccountList.Empty.Accounts.Add("ada", new Account("ada", AccountRights.None, null)),
-            AccountList.Empty.Tokens.Add(id, new AccountToken(id, "ada", "", null, verifier)));
+            AccountList.Empty.Tokens.Add(id, new AccountToken(id, "ada", "", null, verifier))
+        );
         Assert.StartsWith("200", await AskAsync(node, SecuredServer.Bearer(token)), StringComparison.Ordinal);
         Assert.StartsWith("401", await node.Client.GetAsync("/nodes"), StringComparison.Ordinal);
         await GreetAsync(node, Credential.OfToken(token));
@@ -101,8 +103,13 @@ public sealed class EarlyLoginTests : IDisposable
     private static async Task GreetAsync(TestServer node, Credential credential)
     {
         var hello = new CallConnectionOptions { Cluster = node.Server.Node.Cluster, Credential = credential };
-        await using CallConnection connection =
-            await CallConnection.OpenAsync(hello, new SocketNetwork(), node.Server.Address, TimeProvider.System, Over);
+        await using CallConnection connection = await CallConnection.OpenAsync(
+            hello,
+            new SocketNetwork(),
+            node.Server.Address,
+            TimeProvider.System,
+            Over
+        );
     }
 
     private async Task<TestServer> StartAsync(string? secret)
@@ -115,10 +122,12 @@ public sealed class EarlyLoginTests : IDisposable
 
         return await TestServer.StartAsync(
             options => options.SecretFile = file,
-            change: seams => seams with
-            {
-                Accounts = () => _accounts ?? AccountList.Empty,
-                AccountState = () => _accounts is null ? AccountState.Opening : AccountState.Current,
-            });
+            change: seams =>
+                seams with
+                {
+                    Accounts = () => _accounts ?? AccountList.Empty,
+                    AccountState = () => _accounts is null ? AccountState.Opening : AccountState.Current,
+                }
+        );
     }
 }

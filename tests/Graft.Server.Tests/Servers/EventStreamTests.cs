@@ -24,8 +24,7 @@ public sealed class EventStreamTests
         {
             (name, _, data) = await ReadAsync(events);
             Assert.Equal("status", name);
-        }
-        while (!data.Contains(applied, StringComparison.Ordinal));
+        } while (!data.Contains(applied, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -65,7 +64,11 @@ public sealed class EventStreamTests
             await Task.Yield();
         }
 
-        Assert.Contains("applies nothing", Assert.Single(log.Lines, static line => line.Id == 1101).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "applies nothing",
+            Assert.Single(log.Lines, static line => line.Id == 1101).Text,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -127,11 +130,24 @@ public sealed class EventStreamTests
     {
         await using TestServer server = await TestServer.StartAsync();
         GroupStatus status = await server.Server.Node.Group().StatusAsync();
-        GroupStatus Late(double seconds) => EventStream.WithoutJitter(status with
-        {
-            ElectionTimeout = TimeSpan.FromSeconds(1),
-            Raft = status.Raft! with { Members = [status.Raft.Members[0] with { IsSilent = true, SilentFor = TimeSpan.FromSeconds(seconds) }] },
-        });
+        GroupStatus Late(double seconds) =>
+            EventStream.WithoutJitter(
+                status with
+                {
+                    ElectionTimeout = TimeSpan.FromSeconds(1),
+                    Raft = status.Raft! with
+                    {
+                        Members =
+                        [
+                            status.Raft.Members[0] with
+                            {
+                                IsSilent = true,
+                                SilentFor = TimeSpan.FromSeconds(seconds),
+                            },
+                        ],
+                    },
+                }
+            );
 
         Assert.Equal(status.Explain(), Late(0.2).Explain());
         Assert.Contains("hasn't answered for 2000 ms", Late(2.1).Explain(), StringComparison.Ordinal);
@@ -141,7 +157,9 @@ public sealed class EventStreamTests
     [Fact]
     public async Task A_stop_doesnt_wait_for_listeners()
     {
-        TestServer server = await TestServer.StartAsync(static options => options.DrainTimeout = TimeSpan.FromMinutes(10));
+        TestServer server = await TestServer.StartAsync(static options =>
+            options.DrainTimeout = TimeSpan.FromMinutes(10)
+        );
         using HttpClient client = Client(server);
         using StreamReader events = await OpenAsync(client, server, null);
         await ReadAsync(events);
@@ -151,11 +169,20 @@ public sealed class EventStreamTests
         await events.ReadToEndAsync(Over);
     }
 
-    private static HttpClient Client(TestServer server) => new() { BaseAddress = new Uri($"http://{server.Server.Address}") };
+    private static HttpClient Client(TestServer server) =>
+        new() { BaseAddress = new Uri($"http://{server.Server.Address}") };
 
-    private static async Task<StreamReader> OpenAsync(HttpClient client, TestServer server, string? last, string query = "")
+    private static async Task<StreamReader> OpenAsync(
+        HttpClient client,
+        TestServer server,
+        string? last,
+        string query = ""
+    )
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri($"http://{server.Server.Address}/api/v1/events{query}"));
+        using var request = new HttpRequestMessage(
+            HttpMethod.Get,
+            new Uri($"http://{server.Server.Address}/api/v1/events{query}")
+        );
         if (last is not null)
         {
             request.Headers.TryAddWithoutValidation("Last-Event-ID", last);

@@ -103,7 +103,10 @@ public sealed class ExpensiveWriteSchedulerTests
         await using var client = new GraftClient(new ClientOptions { Seeds = [server.Server.Address] });
         var request = new SqlRequest([new SqlStatement(Long)]) { StepBudget = SqlRequest.StepBudgetMax };
         WriteResult written = await client.WriteAsync(
-            SqlWire.Encode(request), TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+            SqlWire.Encode(request),
+            TimeSpan.FromMinutes(1),
+            TestContext.Current.CancellationToken
+        );
         Assert.Null(SqlWire.DecodeAnswer(written.Answer).FirstFailure);
     }
 }

@@ -23,18 +23,35 @@ public sealed class ExtremeRequestTests
 
     private static readonly string[] HranaFragments =
     [
-        """{"type":"not","cond":§}""", """{"type":"and","conds":[§]}""", """{"type":"or","conds":[§,{"type":"ok"}]}""",
-        """{"type":"null"},""", "[§]", """{"x":§}""",
+        """{"type":"not","cond":§}""",
+        """{"type":"and","conds":[§]}""",
+        """{"type":"or","conds":[§,{"type":"ok"}]}""",
+        """{"type":"null"},""",
+        "[§]",
+        """{"x":§}""",
     ];
 
     private static readonly string[] HranaAtoms =
     [
-        """{"type":"ok","step":¤}""", """{"type":"is_autocommit"}""", """{"type":"integer","value":"¤"}""",
-        """{"type":"float","value":¤}""", """{"type":"blob","base64":"¤="}""", """{"type":"text","value":"\ud800"}""",
+        """{"type":"ok","step":¤}""",
+        """{"type":"is_autocommit"}""",
+        """{"type":"integer","value":"¤"}""",
+        """{"type":"float","value":¤}""",
+        """{"type":"blob","base64":"¤="}""",
+        """{"type":"text","value":"\ud800"}""",
     ];
 
     private static readonly ulong[] Varints =
-        [0, 1, 3, int.MaxValue, 1UL << 31, uint.MaxValue, 1UL << 63, ulong.MaxValue];
+    [
+        0,
+        1,
+        3,
+        int.MaxValue,
+        1UL << 31,
+        uint.MaxValue,
+        1UL << 63,
+        ulong.MaxValue,
+    ];
 
     private static CancellationToken Bound => TestContext.Current.CancellationToken;
 
@@ -72,11 +89,14 @@ public sealed class ExtremeRequestTests
 
             // 2 and 13 are gRPC's UNKNOWN and INTERNAL.
             string body = await response.Content.ReadAsStringAsync(Bound);
-            string? status = response.TrailingHeaders.Concat(response.Headers)
-                .FirstOrDefault(static header => header.Key == "grpc-status").Value?.Single();
+            string? status = response
+                .TrailingHeaders.Concat(response.Headers)
+                .FirstOrDefault(static header => header.Key == "grpc-status")
+                .Value?.Single();
             Assert.True(
                 response.StatusCode != HttpStatusCode.InternalServerError && status is not ("2" or "13"),
-                $"seed {seed}: {request.RequestUri}: {status} {body}");
+                $"seed {seed}: {request.RequestUri}: {status} {body}"
+            );
         }
 
         Assert.Null(server.Server.Node.Group().Halted);
@@ -88,8 +108,9 @@ public sealed class ExtremeRequestTests
         byte[] arguments = [.. Enumerable.Repeat(Field(4, []), 20_000).SelectMany(static field => field)];
         using var room = new RequestMemoryLease(new MemoryBudget(1 << 20), "test");
 
-        Assert.Throws<RequestRefusedException>(
-            () => new HranaProtobufReader().ReadPipeline(Field(2, Field(2, Field(1, arguments))), room));
+        Assert.Throws<RequestRefusedException>(() =>
+            new HranaProtobufReader().ReadPipeline(Field(2, Field(2, Field(1, arguments))), room)
+        );
     }
 
     [Fact]
@@ -127,24 +148,37 @@ public sealed class ExtremeRequestTests
                     ["""{"name":§}""", """{"id":§}""", """{"lifetime":§}""", "§"],
                     ["[§]", """{"a":§}"""],
                     ["¤", "\"¤\"", "\"¤h\"", "\"\\ud800\"", "null"],
-                    5_000);
+                    5_000
+                );
                 return Post(
                     "/api/v1/" + draws.Pick(["members", "leader", "sessions", "transactions/commit"]),
-                    Encoding.UTF8.GetBytes(members));
+                    Encoding.UTF8.GetBytes(members)
+                );
             default:
                 string statements = draws.Draw(
                     ["""[["SELECT ?",§]]""", """[["SELECT :a",{"a":§}]]""", "[§]", "§"],
                     ["[§]", """{"a":§}""", "¤,", "\"SELECT 1\",", """{"$integer":"¤"},"""],
                     ["¤", "\"x'¤'\"", "\"\\ud800\"", """{"$expected_rows":¤}""", """{"$real":"¤"}""", "[¤]"],
-                    1_000);
-                string parameter = draws.Numbered(draws.Pick(
-                [
-                    "timeout=¤s", "db_timeout=¤s", "level=none&freshness=¤s", "linearizable_timeout=¤s", "retries=¤",
-                    "step_budget=¤", "max_rows=¤", "max_bytes=¤", "min_index=¤&timeout=1ms", "queue&wait&timeout=¤s",
-                ]));
+                    1_000
+                );
+                string parameter = draws.Numbered(
+                    draws.Pick([
+                        "timeout=¤s",
+                        "db_timeout=¤s",
+                        "level=none&freshness=¤s",
+                        "linearizable_timeout=¤s",
+                        "retries=¤",
+                        "step_budget=¤",
+                        "max_rows=¤",
+                        "max_bytes=¤",
+                        "min_index=¤&timeout=1ms",
+                        "queue&wait&timeout=¤s",
+                    ])
+                );
                 return Post(
                     $"/db/{draws.Pick(["execute", "query", "request"])}?{parameter}",
-                    Encoding.UTF8.GetBytes(statements));
+                    Encoding.UTF8.GetBytes(statements)
+                );
         }
     }
 
@@ -176,15 +210,20 @@ public sealed class ExtremeRequestTests
         byte[] step = [.. Field(1, condition), .. Field(2, Field(1, [.. "SELECT 1"u8]))];
         return Damaged(
             draws,
-            draws.Random.Next(2) == 0 ? Protobuf(draws, depth: 6) : Field(2, Field(3, Field(1, Field(1, step)))));
+            draws.Random.Next(2) == 0 ? Protobuf(draws, depth: 6) : Field(2, Field(3, Field(1, Field(1, step))))
+        );
     }
 
     private static byte[] Protobuf(ExtremeText draws, int depth) =>
-    [
-        .. Enumerable.Range(0, draws.Random.Next(4)).SelectMany(_ => depth > 0 && draws.Random.Next(2) == 0
-            ? Field(draws.Random.Next(1, 5), Protobuf(draws, depth - 1))
-            : [(byte)(draws.Random.Next(1, 6) << 3), .. Varint(draws.Pick(Varints))]),
-    ];
+        [
+            .. Enumerable
+                .Range(0, draws.Random.Next(4))
+                .SelectMany(_ =>
+                    depth > 0 && draws.Random.Next(2) == 0
+                        ? Field(draws.Random.Next(1, 5), Protobuf(draws, depth - 1))
+                        : [(byte)(draws.Random.Next(1, 6) << 3), .. Varint(draws.Pick(Varints))]
+                ),
+        ];
 
     private static byte[] Damaged(ExtremeText draws, byte[] message)
     {

@@ -28,13 +28,10 @@ public sealed class GivenUpCallTests
         GraftClient client = Connect(server);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
         var time = TimeSpan.FromMinutes(5);
-        Task[] endless =
-            [.. Enumerable.Range(0, ReadersMax).Select(_ => AskAsync(client, Endless, time, over.Token))];
+        Task[] endless = [.. Enumerable.Range(0, ReadersMax).Select(_ => AskAsync(client, Endless, time, over.Token))];
 
         // This query succeeds until the endless queries occupy every reader.
-        while (await IsAnsweredAsync(other, TimeSpan.FromMilliseconds(300)))
-        {
-        }
+        while (await IsAnsweredAsync(other, TimeSpan.FromMilliseconds(300))) { }
 
         if (cancels)
         {
@@ -58,18 +55,21 @@ public sealed class GivenUpCallTests
         await using GraftTestServer server = await GraftTestServer.StartAsync(cancellation: Cancellation);
         SqliteDatabase database = server.Server.Database;
         await using SqlTransaction transaction = await database.BeginAsync(
-            new SqlTransactionOptions { StepBudget = SqlRequest.StepBudgetMax }, cancellation: Cancellation);
+            new SqlTransactionOptions { StepBudget = SqlRequest.StepBudgetMax },
+            cancellation: Cancellation
+        );
         await transaction.ExecuteAsync(new SqlRequest([new SqlStatement("CREATE TABLE t(a)")]), Cancellation);
-        Task<SqlAnswer> running = transaction.ExecuteAsync(
-            new SqlRequest([new SqlStatement(Expensive)]), Cancellation).AsTask();
+        Task<SqlAnswer> running = transaction
+            .ExecuteAsync(new SqlRequest([new SqlStatement(Expensive)]), Cancellation)
+            .AsTask();
 
         await transaction.RollbackAsync();
 
         await Assert.ThrowsAnyAsync<TransactionRefusedException>(() => running);
     }
 
-    private static GraftClient Connect(GraftTestServer server) => new(
-        new ClientOptions { Seeds = [server.Server.Address] });
+    private static GraftClient Connect(GraftTestServer server) =>
+        new(new ClientOptions { Seeds = [server.Server.Address] });
 
     private static async Task<bool> IsAnsweredAsync(GraftClient client, TimeSpan timeout)
     {

@@ -11,19 +11,24 @@ public sealed class GraftServerTests
     [Fact]
     public async Task Anonymous_access_beyond_loopback_must_be_enabled_explicitly()
     {
-        ArgumentException refused = await Assert.ThrowsAsync<ArgumentException>(() => TestServer.StartAsync(static options =>
-        {
-            options.Listen = new NodeAddress("0.0.0.0", 0);
-            options.Advertised = new NodeAddress("node-1.example", 4001);
-        }));
+        ArgumentException refused = await Assert.ThrowsAsync<ArgumentException>(() =>
+            TestServer.StartAsync(static options =>
+            {
+                options.Listen = new NodeAddress("0.0.0.0", 0);
+                options.Advertised = new NodeAddress("node-1.example", 4001);
+            })
+        );
         Assert.Contains("AllowAnonymousBeyondLoopback", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_wildcard_address_requires_an_advertised_address()
     {
-        ArgumentException refused = await Assert.ThrowsAsync<ArgumentException>(() => TestServer.StartAsync(static options =>
-            (options.Listen, options.AllowAnonymousBeyondLoopback) = (new NodeAddress("0.0.0.0", 0), true)));
+        ArgumentException refused = await Assert.ThrowsAsync<ArgumentException>(() =>
+            TestServer.StartAsync(static options =>
+                (options.Listen, options.AllowAnonymousBeyondLoopback) = (new NodeAddress("0.0.0.0", 0), true)
+            )
+        );
 
         Assert.Contains("Advertised", refused.Message, StringComparison.Ordinal);
     }
@@ -33,13 +38,29 @@ public sealed class GraftServerTests
     {
         var options = new ServerOptions
         {
-            RequestBytesMax = 0, DefaultTimeout = TimeSpan.Zero, HttpConnectionsMax = 0, QueueRequestsMax = 0, DrainTimeout = TimeSpan.FromSeconds(-1), Found = true,
+            RequestBytesMax = 0,
+            DefaultTimeout = TimeSpan.Zero,
+            HttpConnectionsMax = 0,
+            QueueRequestsMax = 0,
+            DrainTimeout = TimeSpan.FromSeconds(-1),
+            Found = true,
         };
         options.Join.Add(new NodeAddress("a", 1));
 
         string message = Assert.Throws<ArgumentException>(() => options.Validate(hasDisk: false)).Message;
 
-        foreach (string name in (string[])["DataDirectory", "RequestBytesMax", "DefaultTimeout", "HttpConnectionsMax", "QueueRequestsMax", "DrainTimeout", "Join"])
+        foreach (
+            string name in (string[])
+                [
+                    "DataDirectory",
+                    "RequestBytesMax",
+                    "DefaultTimeout",
+                    "HttpConnectionsMax",
+                    "QueueRequestsMax",
+                    "DrainTimeout",
+                    "Join",
+                ]
+        )
         {
             Assert.Contains(name, message, StringComparison.Ordinal);
         }
@@ -51,8 +72,14 @@ public sealed class GraftServerTests
     {
         var options = new ServerOptions
         {
-            DataDirectory = "d", Advertised = new NodeAddress("a", 1), Name = "n", Found = true, JoinAs = MemberKind.Learner,
-            DefaultTimeout = TimeSpan.FromSeconds(1), OutagePatience = TimeSpan.FromSeconds(3), Listen = new NodeAddress("b", 2),
+            DataDirectory = "d",
+            Advertised = new NodeAddress("a", 1),
+            Name = "n",
+            Found = true,
+            JoinAs = MemberKind.Learner,
+            DefaultTimeout = TimeSpan.FromSeconds(1),
+            OutagePatience = TimeSpan.FromSeconds(3),
+            Listen = new NodeAddress("b", 2),
             ConfigureNode = static node => node.TrailingEntries = 5,
         };
         options.Join.Add(new NodeAddress("c", 3));
@@ -61,7 +88,11 @@ public sealed class GraftServerTests
 
         Assert.Equal(5ul, node.TrailingEntries);
         var usual = new ServerOptions();
-        foreach (PropertyInfo both in typeof(NodeOptions).GetProperties().Where(static option => typeof(ServerOptions).GetProperty(option.Name) is not null))
+        foreach (
+            PropertyInfo both in typeof(NodeOptions)
+                .GetProperties()
+                .Where(static option => typeof(ServerOptions).GetProperty(option.Name) is not null)
+        )
         {
             if (both.Name is nameof(NodeOptions.SecretFile) or nameof(NodeOptions.Tls))
             {
@@ -87,7 +118,9 @@ public sealed class GraftServerTests
         taken.Start();
         int port = ((IPEndPoint)taken.LocalEndpoint).Port;
 
-        await Assert.ThrowsAsync<IOException>(() => TestServer.StartAsync(options => options.Listen = new NodeAddress("127.0.0.1", port)));
+        await Assert.ThrowsAsync<IOException>(() =>
+            TestServer.StartAsync(options => options.Listen = new NodeAddress("127.0.0.1", port))
+        );
     }
 
     [Fact]
@@ -95,24 +128,42 @@ public sealed class GraftServerTests
     {
         await using TestServer server = await TestServer.StartAsync(static options => options.RequestBytesMax = 100);
 
-        Assert.StartsWith("413 ", await server.Client.PostAsync("/db/execute", new string(' ', 101)), StringComparison.Ordinal);
-        Assert.StartsWith("200 ", await server.Client.PostAsync("/db/execute", """["INSERT a"]"""), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "413 ",
+            await server.Client.PostAsync("/db/execute", new string(' ', 101)),
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            "200 ",
+            await server.Client.PostAsync("/db/execute", """["INSERT a"]"""),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Bodies_of_all_requests_share_a_limit_and_give_back_what_they_took()
     {
-        await using TestServer server = await TestServer.StartAsync(static options => (options.RequestBytesMax, options.RequestsBytesMax) = (100, 150));
+        await using TestServer server = await TestServer.StartAsync(static options =>
+            (options.RequestBytesMax, options.RequestsBytesMax) = (100, 150)
+        );
         var gate = new TaskCompletionSource();
         server.Database.Gate = gate.Task;
         Task<string> held = server.Client.PostAsync("/db/execute", """["INSERT a"]""".PadRight(90));
         await server.Database.Entered.Task;
 
-        Assert.StartsWith("503 too many bytes", await server.Client.PostAsync("/db/execute", """["INSERT b"]""".PadRight(90)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "503 too many bytes",
+            await server.Client.PostAsync("/db/execute", """["INSERT b"]""".PadRight(90)),
+            StringComparison.Ordinal
+        );
         gate.SetResult();
         await held;
 
-        Assert.StartsWith("200 ", await server.Client.PostAsync("/db/execute", """["INSERT c"]""".PadRight(90)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 ",
+            await server.Client.PostAsync("/db/execute", """["INSERT c"]""".PadRight(90)),
+            StringComparison.Ordinal
+        );
         Assert.Equal(["INSERT a", "INSERT c"], server.Machine.Applied);
     }
 
@@ -120,18 +171,36 @@ public sealed class GraftServerTests
     [Fact]
     public async Task Queued_requests_count_against_the_memory_limit()
     {
-        await using TestServer server = await TestServer.StartAsync(static options => (options.RequestBytesMax, options.RequestsBytesMax) = (100, 250));
+        await using TestServer server = await TestServer.StartAsync(static options =>
+            (options.RequestBytesMax, options.RequestsBytesMax) = (100, 250)
+        );
         var gate = new TaskCompletionSource();
         server.Database.Gate = gate.Task;
-        Assert.StartsWith("200 ", await server.Client.PostAsync("/db/execute?queue", """["INSERT a"]""".PadRight(90)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 ",
+            await server.Client.PostAsync("/db/execute?queue", """["INSERT a"]""".PadRight(90)),
+            StringComparison.Ordinal
+        );
         await server.Database.Entered.Task;
-        Assert.StartsWith("200 ", await server.Client.PostAsync("/db/execute?queue", """["INSERT b"]""".PadRight(90)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 ",
+            await server.Client.PostAsync("/db/execute?queue", """["INSERT b"]""".PadRight(90)),
+            StringComparison.Ordinal
+        );
 
-        Assert.StartsWith("503 too many bytes", await server.Client.PostAsync("/db/execute?queue", """["INSERT c"]""".PadRight(90)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "503 too many bytes",
+            await server.Client.PostAsync("/db/execute?queue", """["INSERT c"]""".PadRight(90)),
+            StringComparison.Ordinal
+        );
         gate.SetResult();
         await server.Client.PostAsync("/db/execute?queue&wait", "[]");
 
-        Assert.StartsWith("200 ", await server.Client.PostAsync("/db/execute", """["INSERT d"]""".PadRight(90)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 ",
+            await server.Client.PostAsync("/db/execute", """["INSERT d"]""".PadRight(90)),
+            StringComparison.Ordinal
+        );
         Assert.Equal(["INSERT a", "INSERT b", "INSERT d"], server.Machine.Applied);
     }
 
@@ -142,7 +211,13 @@ public sealed class GraftServerTests
         TestServer goes = await TestServer.StartAsync(TestServer.BeCalm, stays);
 
         MembershipChange change = MembershipChange.None.Remove(goes.Server.Node.Id);
-        await stays.Server.Node.Group().Roster.ChangeAsync(new MembersRequest(change) { StopRemoved = true }, default, TestContext.Current.CancellationToken);
+        await stays
+            .Server.Node.Group()
+            .Roster.ChangeAsync(
+                new MembersRequest(change) { StopRemoved = true },
+                default,
+                TestContext.Current.CancellationToken
+            );
 
         await goes.Server.Stopped;
         await goes.DisposeAsync();
@@ -153,7 +228,11 @@ public sealed class GraftServerTests
     {
         await using TestServer server = await TestServer.StartAsync();
 
-        Assert.StartsWith("413 ", await server.Client.PostAsync("/db/execute", $"[\"INSERT {new string('a', 200 << 10)}\"]"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "413 ",
+            await server.Client.PostAsync("/db/execute", $"[\"INSERT {new string('a', 200 << 10)}\"]"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -166,7 +245,10 @@ public sealed class GraftServerTests
         });
 
         using HttpResponseMessage answer = await server.Client.SendAsync(
-            HttpMethod.Get, "/livez", headers: [("Host", "db.example:4001"), ("Origin", "https://admin.example")]);
+            HttpMethod.Get,
+            "/livez",
+            headers: [("Host", "db.example:4001"), ("Origin", "https://admin.example")]
+        );
 
         Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
         Assert.Equal("https://admin.example", HttpCaller.Header(answer, "Access-Control-Allow-Origin"));
@@ -176,11 +258,15 @@ public sealed class GraftServerTests
     [Fact]
     public async Task Pages_that_are_allowed_may_write_safely_and_read_the_outcome()
     {
-        await using TestServer server = await TestServer.StartAsync(
-            static options => options.AllowedOrigins.Add("https://admin.example"));
+        await using TestServer server = await TestServer.StartAsync(static options =>
+            options.AllowedOrigins.Add("https://admin.example")
+        );
 
         using HttpResponseMessage asked = await server.Client.SendAsync(
-            HttpMethod.Options, "/db/execute", headers: [("Origin", "https://admin.example")]);
+            HttpMethod.Options,
+            "/db/execute",
+            headers: [("Origin", "https://admin.example")]
+        );
 
         Assert.Equal("OPTIONS, GET, POST, DELETE", HttpCaller.Header(asked, "Access-Control-Allow-Methods"));
         Assert.Contains("Idempotency-Key", Names("Access-Control-Allow-Headers"));
@@ -197,11 +283,20 @@ public sealed class GraftServerTests
     [InlineData(HttpStatusCode.OK, "/status", "cross-site", "navigate")]
     [InlineData(HttpStatusCode.OK, "/db/query?q=SELECT+x", "same-origin", "cors")]
     [InlineData(HttpStatusCode.OK, "/db/query?q=SELECT+x", "none", "navigate")]
-    public async Task Cross_site_browser_requests_for_data_are_rejected(HttpStatusCode expected, string path, string site, string mode)
+    public async Task Cross_site_browser_requests_for_data_are_rejected(
+        HttpStatusCode expected,
+        string path,
+        string site,
+        string mode
+    )
     {
         await using TestServer server = await TestServer.StartAsync();
 
-        using HttpResponseMessage answer = await server.Client.SendAsync(HttpMethod.Get, path, headers: [("Sec-Fetch-Site", site), ("Sec-Fetch-Mode", mode)]);
+        using HttpResponseMessage answer = await server.Client.SendAsync(
+            HttpMethod.Get,
+            path,
+            headers: [("Sec-Fetch-Site", site), ("Sec-Fetch-Mode", mode)]
+        );
 
         Assert.Equal(expected, answer.StatusCode);
     }
@@ -216,9 +311,18 @@ public sealed class GraftServerTests
         await server.Database.Entered.Task;
 
         Task stopping = server.Server.DisposeAsync().AsTask();
-        using (HttpResponseMessage turnedAway = await server.Client.SendAsync(HttpMethod.Post, "/db/execute", """["INSERT b"]"""))
+        using (
+            HttpResponseMessage turnedAway = await server.Client.SendAsync(
+                HttpMethod.Post,
+                "/db/execute",
+                """["INSERT b"]"""
+            )
+        )
         {
-            Assert.Equal("this node is stopping\n", await turnedAway.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
+            Assert.Equal(
+                "this node is stopping\n",
+                await turnedAway.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
+            );
             Assert.Equal("rejected", turnedAway.Headers.GetValues("X-Graft-Outcome").Single());
         }
 
@@ -236,13 +340,20 @@ public sealed class GraftServerTests
     {
         var clock = new PausedClock();
         TestServer server = await TestServer.StartAsync(
-            static options => options.StopDelay = TimeSpan.FromMinutes(10), time: clock);
+            static options => options.StopDelay = TimeSpan.FromMinutes(10),
+            time: clock
+        );
 
         Task stopping = server.Server.DisposeAsync().AsTask();
         await clock.Waited.Task;
 
-        using (HttpResponseMessage served = await server.Client.SendAsync(
-            HttpMethod.Post, "/db/execute", """["INSERT a"]"""))
+        using (
+            HttpResponseMessage served = await server.Client.SendAsync(
+                HttpMethod.Post,
+                "/db/execute",
+                """["INSERT a"]"""
+            )
+        )
         {
             Assert.Equal((HttpStatusCode.OK, true), (served.StatusCode, served.Headers.ConnectionClose));
         }
@@ -259,7 +370,10 @@ public sealed class GraftServerTests
     public async Task A_stuck_request_delays_a_stop_by_only_one_drain_timeout()
     {
         var clock = new HastyClock();
-        TestServer server = await TestServer.StartAsync(static options => options.DrainTimeout = TimeSpan.FromMinutes(10), time: clock);
+        TestServer server = await TestServer.StartAsync(
+            static options => options.DrainTimeout = TimeSpan.FromMinutes(10),
+            time: clock
+        );
         var gate = new TaskCompletionSource();
         server.Database.Gate = gate.Task;
         Task<string> underWay = server.Client.PostAsync("/db/execute", """["INSERT a"]""");
@@ -276,7 +390,9 @@ public sealed class GraftServerTests
     [Fact]
     public async Task A_name_is_resolved_to_listen_there()
     {
-        await using TestServer server = await TestServer.StartAsync(static options => options.Listen = new NodeAddress("localhost", 0));
+        await using TestServer server = await TestServer.StartAsync(static options =>
+            options.Listen = new NodeAddress("localhost", 0)
+        );
 
         Assert.Equal("localhost", server.Server.Address.Host);
         Assert.Equal("200 ok", await server.Client.GetAsync("/livez"));

@@ -18,7 +18,9 @@ public sealed class GraftTestServerTests
             byte[] before = await File.ReadAllBytesAsync(file, Cancellation);
 
             await using GraftTestServer server = await GraftTestServer.StartAsync(
-                new() { DatabaseFile = file, Sql = "INSERT INTO t VALUES(2); INSERT INTO t VALUES(3);" }, Cancellation);
+                new() { DatabaseFile = file, Sql = "INSERT INTO t VALUES(2); INSERT INTO t VALUES(3);" },
+                Cancellation
+            );
 
             Assert.Equal("[[1],[2],[3]]", await RowsAsync(server));
             Assert.Equal(before, await File.ReadAllBytesAsync(file, Cancellation));
@@ -35,7 +37,9 @@ public sealed class GraftTestServerTests
         string folder = "";
         GraftTestServer first = await GraftTestServer.StartAsync(new() { Sql = Table(1) }, Cancellation);
         GraftTestServer second = await GraftTestServer.StartAsync(
-            new() { Sql = Table(2), Configure = options => folder = options.DataDirectory! }, Cancellation);
+            new() { Sql = Table(2), Configure = options => folder = options.DataDirectory! },
+            Cancellation
+        );
         await using (first)
         await using (second)
         {
@@ -55,11 +59,13 @@ public sealed class GraftTestServerTests
         string folder = "";
         var options = new GraftTestServerOptions
         {
-            Sql = "CREATE TABLE t(a); INSERT INTO u VALUES(1)", Configure = options => folder = options.DataDirectory!,
+            Sql = "CREATE TABLE t(a); INSERT INTO u VALUES(1)",
+            Configure = options => folder = options.DataDirectory!,
         };
 
-        InvalidOperationException refused = await Assert.ThrowsAsync<InvalidOperationException>(
-            () => GraftTestServer.StartAsync(options, Cancellation));
+        InvalidOperationException refused = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            GraftTestServer.StartAsync(options, Cancellation)
+        );
 
         Assert.Equal("The test server can't begin with Sql: no such table: u", refused.Message);
         Assert.False(Directory.Exists(folder));

@@ -14,6 +14,11 @@ internal sealed class HastyClock : TimeProvider
             _waits.Add(dueTime);
         }
 
-        return System.CreateTimer(callback, state, dueTime == Timeout.InfiniteTimeSpan ? dueTime : TimeSpan.Zero, period);
+        return System.CreateTimer(
+            callback,
+            state,
+            dueTime == Timeout.InfiniteTimeSpan ? dueTime : TimeSpan.Zero,
+            period
+        );
     }
 }

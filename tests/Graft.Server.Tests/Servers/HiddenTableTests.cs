@@ -8,8 +8,7 @@ namespace Graft.Server.Tests;
 /// </summary>
 public sealed class HiddenTableTests(SecuredServer cluster) : IClassFixture<SecuredServer>
 {
-    private const string Schema =
-        """
+    private const string Schema = """
         CREATE TABLE orders(id INTEGER PRIMARY KEY AUTOINCREMENT, x);
         CREATE TABLE customers(id INTEGER PRIMARY KEY, x);
         CREATE TABLE payroll(id INTEGER PRIMARY KEY, salary_of_ceo INT DEFAULT 123456, note TEXT DEFAULT 'secret-bonus'
@@ -22,39 +21,48 @@ public sealed class HiddenTableTests(SecuredServer cluster) : IClassFixture<Secu
         """;
 
     private static readonly string[] Secrets =
-        ["123456", "secret-bonus", "654321", "777001", "777002", "salary_of_ceo", "payroll_by", "4 columns"];
+    [
+        "123456",
+        "secret-bonus",
+        "654321",
+        "777001",
+        "777002",
+        "salary_of_ceo",
+        "payroll_by",
+        "4 columns",
+    ];
 
     public static TheoryData<string> Statements =>
-    [
-        .. from explain in (string[])["EXPLAIN ", "EXPLAIN QUERY PLAN ", "/**/ explain -- x\n query plan "]
-           from sql in (string[])
-           [
-               "SELECT * FROM payroll",
-               "SELECT count(*) FROM payroll WHERE salary_of_ceo > 777009",
-               "INSERT INTO payroll DEFAULT VALUES",
-               "INSERT INTO payroll SELECT * FROM payroll",
-               "INSERT INTO orders(x) SELECT note FROM payroll",
-               "WITH c AS (SELECT 1) INSERT INTO payroll(id) SELECT * FROM c",
-               "REPLACE INTO payroll(id) VALUES (1)",
-               "UPDATE payroll SET id=1",
-               "DELETE FROM payroll",
-               "SELECT * FROM paid",
-               "SELECT * FROM orders JOIN paid USING (id)",
-               "DELETE FROM customers WHERE id=1",
-               "INSERT INTO hooked VALUES (1)",
-           ]
-           select explain + sql,
-        "INSERT INTO payroll DEFAULT VALUES RETURNING *",
-        "INSERT INTO payroll VALUES (1)",
-        "PRAGMA table_info(payroll)",
-        "PRAGMA table_xinfo(payroll)",
-        "PRAGMA index_list(payroll)",
-        "PRAGMA index_info(payroll_by_salary)",
-        "PRAGMA index_xinfo(payroll_by_length)",
-        "SELECT * FROM pragma_table_info('payroll')",
-        "SELECT * FROM pragma_index_list('payroll')",
-        "SELECT sql FROM sqlite_master",
-    ];
+        [
+            .. from explain in (string[])["EXPLAIN ", "EXPLAIN QUERY PLAN ", "/**/ explain -- x\n query plan "]
+            from sql in (string[])
+                [
+                    "SELECT * FROM payroll",
+                    "SELECT count(*) FROM payroll WHERE salary_of_ceo > 777009",
+                    "INSERT INTO payroll DEFAULT VALUES",
+                    "INSERT INTO payroll SELECT * FROM payroll",
+                    "INSERT INTO orders(x) SELECT note FROM payroll",
+                    "WITH c AS (SELECT 1) INSERT INTO payroll(id) SELECT * FROM c",
+                    "REPLACE INTO payroll(id) VALUES (1)",
+                    "UPDATE payroll SET id=1",
+                    "DELETE FROM payroll",
+                    "SELECT * FROM paid",
+                    "SELECT * FROM orders JOIN paid USING (id)",
+                    "DELETE FROM customers WHERE id=1",
+                    "INSERT INTO hooked VALUES (1)",
+                ]
+            select explain + sql,
+            "INSERT INTO payroll DEFAULT VALUES RETURNING *",
+            "INSERT INTO payroll VALUES (1)",
+            "PRAGMA table_info(payroll)",
+            "PRAGMA table_xinfo(payroll)",
+            "PRAGMA index_list(payroll)",
+            "PRAGMA index_info(payroll_by_salary)",
+            "PRAGMA index_xinfo(payroll_by_length)",
+            "SELECT * FROM pragma_table_info('payroll')",
+            "SELECT * FROM pragma_index_list('payroll')",
+            "SELECT sql FROM sqlite_master",
+        ];
 
     [Theory]
     [MemberData(nameof(Statements))]
@@ -82,7 +90,8 @@ public sealed class HiddenTableTests(SecuredServer cluster) : IClassFixture<Secu
             Assert.All(Secrets, secret => Assert.DoesNotContain(secret, answer, StringComparison.Ordinal));
 
             // The plan and columns of a pragma query are the same for every table, so they reveal nothing.
-            bool isSame = sql.Contains("pragma_", StringComparison.Ordinal)
+            bool isSame =
+                sql.Contains("pragma_", StringComparison.Ordinal)
                 && !answer.Contains("values", StringComparison.Ordinal);
             Assert.True(isSame || answer.Contains("error", StringComparison.Ordinal), answer);
         }
@@ -98,7 +107,10 @@ public sealed class HiddenTableTests(SecuredServer cluster) : IClassFixture<Secu
         await MakeAsync();
 
         Assert.Contains(
-            expected, await AskAsync("/db/query", $"[{JsonSerializer.Serialize(sql)}]"), StringComparison.Ordinal);
+            expected,
+            await AskAsync("/db/query", $"[{JsonSerializer.Serialize(sql)}]"),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>A write-only user may describe a write, which clients do before each one.</summary>
@@ -107,15 +119,17 @@ public sealed class HiddenTableTests(SecuredServer cluster) : IClassFixture<Secu
     {
         await MakeAsync();
         await cluster.SetAsync("bob", "write:payroll", "read:customers");
-        const string Write =
-            """
+        const string Write = """
             ["INSERT INTO payroll(id, note) VALUES (1, zeroblob(700000))", "INSERT INTO payroll(id) VALUES (5)",
              "INSERT INTO payroll(id) VALUES (6)"]
             """;
 
         string answer = await AskAsync("/db/execute", Write, "bob");
         string described = await AskAsync(
-            "/v2/pipeline", """{"requests":[{"type":"describe","sql":"INSERT INTO payroll(id) VALUES (?)"}]}""", "bob");
+            "/v2/pipeline",
+            """{"requests":[{"type":"describe","sql":"INSERT INTO payroll(id) VALUES (?)"}]}""",
+            "bob"
+        );
 
         Assert.Contains("CHECK constraint failed\"", answer, StringComparison.Ordinal);
         Assert.Contains("UNIQUE constraint failed\"", answer, StringComparison.Ordinal);
@@ -130,9 +144,21 @@ public sealed class HiddenTableTests(SecuredServer cluster) : IClassFixture<Secu
     {
         await cluster.SetAsync("root", "admin");
         await cluster.SetAsync(
-            "ada", "read:orders", "write:orders", "read:customers", "write:customers", "read:hooked", "write:hooked",
-            "read:paid");
+            "ada",
+            "read:orders",
+            "write:orders",
+            "read:customers",
+            "write:customers",
+            "read:hooked",
+            "write:hooked",
+            "read:paid"
+        );
         await cluster.First.Client.AskAsync(
-            HttpMethod.Post, "/db/execute", Schema, "text/plain", SecuredServer.Basic("root"));
+            HttpMethod.Post,
+            "/db/execute",
+            Schema,
+            "text/plain",
+            SecuredServer.Basic("root")
+        );
     }
 }

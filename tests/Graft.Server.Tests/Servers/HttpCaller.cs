@@ -8,10 +8,17 @@ internal sealed class HttpCaller : IDisposable
 {
     private readonly HttpClient _client;
 
-    internal HttpCaller(Uri server, HttpMessageHandler handler) => _client = new HttpClient(handler) { BaseAddress = server };
+    internal HttpCaller(Uri server, HttpMessageHandler handler) =>
+        _client = new HttpClient(handler) { BaseAddress = server };
 
     /// <summary>Sends a request and returns the status and body, separated by a space.</summary>
-    internal async Task<string> AskAsync(HttpMethod method, string path, string? body = null, string type = "application/json", params (string Name, string Value)[] headers)
+    internal async Task<string> AskAsync(
+        HttpMethod method,
+        string path,
+        string? body = null,
+        string type = "application/json",
+        params (string Name, string Value)[] headers
+    )
     {
         using HttpResponseMessage response = await SendAsync(method, path, body, type, headers);
         string text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
@@ -22,7 +29,13 @@ internal sealed class HttpCaller : IDisposable
 
     internal Task<string> PostAsync(string path, string body = "") => AskAsync(HttpMethod.Post, path, body);
 
-    internal async Task<HttpResponseMessage> SendAsync(HttpMethod method, string path, string? body = null, string type = "application/json", params (string Name, string Value)[] headers)
+    internal async Task<HttpResponseMessage> SendAsync(
+        HttpMethod method,
+        string path,
+        string? body = null,
+        string type = "application/json",
+        params (string Name, string Value)[] headers
+    )
     {
         using var request = new HttpRequestMessage(method, new Uri(path, UriKind.Relative));
         if (body is not null)
@@ -44,7 +57,11 @@ internal sealed class HttpCaller : IDisposable
     {
         using var content = new ByteArrayContent(body);
         content.Headers.TryAddWithoutValidation("Content-Type", "application/octet-stream");
-        using HttpResponseMessage response = await _client.PostAsync(new Uri(path, UriKind.Relative), content, TestContext.Current.CancellationToken);
+        using HttpResponseMessage response = await _client.PostAsync(
+            new Uri(path, UriKind.Relative),
+            content,
+            TestContext.Current.CancellationToken
+        );
         string text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
         return string.Create(CultureInfo.InvariantCulture, $"{(int)response.StatusCode} {text}").TrimEnd();
     }

@@ -15,7 +15,10 @@ public sealed class LeaderApiTests
         foreach (string body in (string[])["", $$"""{"to":"{{id}}"}"""])
         {
             JsonElement plan = Parse(await other.Client.PostAsync("/api/v1/leader?dry_run", body));
-            Assert.Equal((leader.Server.Node.Id.ToString(), id), (plan.GetProperty("leader").GetString(), plan.GetProperty("to").GetString()));
+            Assert.Equal(
+                (leader.Server.Node.Id.ToString(), id),
+                (plan.GetProperty("leader").GetString(), plan.GetProperty("to").GetString())
+            );
             Assert.Equal(JsonValueKind.Null, plan.GetProperty("why_not").ValueKind);
         }
 
@@ -29,12 +32,28 @@ public sealed class LeaderApiTests
     {
         await using TestServer server = await TestServer.StartAsync();
 
-        Assert.EndsWith("\"to\":null,\"lag\":null,\"why_not\":\"no other voter can be reached that has the data\"}", await server.Client.PostAsync("/api/v1/leader?dry_run", ""), StringComparison.Ordinal);
-        Assert.EndsWith("\"why_not\":\"n7 is no member\"}", await server.Client.PostAsync("/api/v1/leader?dry_run", """{"to":"n7"}"""), StringComparison.Ordinal);
-        Assert.EndsWith($"\"why_not\":\"{server.Server.Node.Id} leads already\"}}", await server.Client.PostAsync("/api/v1/leader?dry_run", $$"""{"to":"{{server.Server.Address}}"}"""), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "\"to\":null,\"lag\":null,\"why_not\":\"no other voter can be reached that has the data\"}",
+            await server.Client.PostAsync("/api/v1/leader?dry_run", ""),
+            StringComparison.Ordinal
+        );
+        Assert.EndsWith(
+            "\"why_not\":\"n7 is no member\"}",
+            await server.Client.PostAsync("/api/v1/leader?dry_run", """{"to":"n7"}"""),
+            StringComparison.Ordinal
+        );
+        Assert.EndsWith(
+            $"\"why_not\":\"{server.Server.Node.Id} leads already\"}}",
+            await server.Client.PostAsync("/api/v1/leader?dry_run", $$"""{"to":"{{server.Server.Address}}"}"""),
+            StringComparison.Ordinal
+        );
         foreach (string body in (string[])["[]", "to", """{"to":1}""", """{"id":"n7"}""", """{"to":"somewhere"}"""])
         {
-            Assert.StartsWith("400 ", await server.Client.PostAsync("/api/v1/leader?dry_run", body), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "400 ",
+                await server.Client.PostAsync("/api/v1/leader?dry_run", body),
+                StringComparison.Ordinal
+            );
         }
     }
 
@@ -43,13 +62,18 @@ public sealed class LeaderApiTests
     {
         await using TestServer server = await TestServer.StartAsync();
         await server.Client.PostAsync("/db/execute", """["INSERT a"]""");
-        Assert.True(Parse(await server.Client.GetAsync("/api/v1/snapshots")).GetProperty("bytes_behind").GetInt64() > 0);
+        Assert.True(
+            Parse(await server.Client.GetAsync("/api/v1/snapshots")).GetProperty("bytes_behind").GetInt64() > 0
+        );
 
         JsonElement taken = Parse(await server.Client.PostAsync("/api/v1/snapshots", ""));
 
         Assert.Equal(server.Server.Node.Group().Applied.Value, taken.GetProperty("index").GetUInt64());
         JsonElement newest = Parse(await server.Client.GetAsync("/api/v1/snapshots"));
-        Assert.Equal((true, 0), (newest.GetProperty("bytes").GetInt64() > 0, newest.GetProperty("bytes_behind").GetInt64()));
+        Assert.Equal(
+            (true, 0),
+            (newest.GetProperty("bytes").GetInt64() > 0, newest.GetProperty("bytes_behind").GetInt64())
+        );
     }
 
     private static JsonElement Parse(string answer)

@@ -7,7 +7,8 @@ namespace Graft.Server.Tests;
 /// </summary>
 public sealed class LimitTests : IAsyncLifetime
 {
-    private const string Endless = "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM c) SELECT count(*) FROM c";
+    private const string Endless =
+        "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM c) SELECT count(*) FROM c";
 
     private SqliteServer _server = null!;
 
@@ -21,12 +22,16 @@ public sealed class LimitTests : IAsyncLifetime
     public async Task A_query_that_takes_too_long_ends_with_an_error_in_its_place_and_no_bad_status()
     {
         // With equal timeouts, the query's limit takes precedence over the request's.
-        string answer = await Client.PostAsync("/db/query?timeout=200ms&db_timeout=200ms", $"[\"SELECT 1 AS a\",\"{Endless}\",\"SELECT 2\"]");
+        string answer = await Client.PostAsync(
+            "/db/query?timeout=200ms&db_timeout=200ms",
+            $"[\"SELECT 1 AS a\",\"{Endless}\",\"SELECT 2\"]"
+        );
 
         Assert.Equal(
             """200 {"results":[{"columns":["a"],"types":["integer"],"values":[[1]]},{"error":"the query ran for longer than 0.2 s; narrow it, or allow more"},"""
-            + """{"error":"this wasn't run: a query in front of it has reached a limit that ends the request"}],"error":"the query ran for longer than 0.2 s; narrow it, or allow more"}""",
-            answer);
+                + """{"error":"this wasn't run: a query in front of it has reached a limit that ends the request"}],"error":"the query ran for longer than 0.2 s; narrow it, or allow more"}""",
+            answer
+        );
     }
 
     [Theory]
@@ -36,15 +41,24 @@ public sealed class LimitTests : IAsyncLifetime
     {
         string many = $"SELECT '{new string('x', 400)}' UNION ALL SELECT 2 UNION ALL SELECT '{new string('y', 400)}'";
 
-        string answer = await Client.PostAsync($"/db/query?{limit}", $"[\"SELECT 1 AS a\",\"{many}\",\"SELECT 3 AS a\"]");
+        string answer = await Client.PostAsync(
+            $"/db/query?{limit}",
+            $"[\"SELECT 1 AS a\",\"{many}\",\"SELECT 3 AS a\"]"
+        );
 
         const string Columns = """{"columns":["a"],"types":["integer"],"values":""";
-        Assert.Equal($$"""200 {"results":[{{Columns}}[[1]]},{"error":"{{why}}"},{{Columns}}[[3]]}],"error":"{{why}}"}""", answer);
+        Assert.Equal(
+            $$"""200 {"results":[{{Columns}}[[1]]},{"error":"{{why}}"},{{Columns}}[[3]]}],"error":"{{why}}"}""",
+            answer
+        );
     }
 
     [Fact]
     public async Task A_rejected_write_reports_the_error_in_its_results() =>
-        Assert.Matches("""^200 \{"results":\[\{"error":"(the request began a transaction and didn't end it[^"]*)"\}\],"error":"\1"\}$""", await Client.PostAsync("/db/execute", """["BEGIN"]"""));
+        Assert.Matches(
+            """^200 \{"results":\[\{"error":"(the request began a transaction and didn't end it[^"]*)"\}\],"error":"\1"\}$""",
+            await Client.PostAsync("/db/execute", """["BEGIN"]""")
+        );
 
     /// <summary>rqlite accepts a megabyte of URL and headers.</summary>
     [Theory]
@@ -54,7 +68,10 @@ public sealed class LimitTests : IAsyncLifetime
     {
         string text = new('x', length);
 
-        Assert.Equal($$"""200 {"results":[{"columns":["n"],"types":["integer"],"values":[[{{length}}]]}]}""", await Client.GetAsync($"/db/query?q=SELECT+length('{text}')+AS+n"));
+        Assert.Equal(
+            $$"""200 {"results":[{"columns":["n"],"types":["integer"],"values":[[{{length}}]]}]}""",
+            await Client.GetAsync($"/db/query?q=SELECT+length('{text}')+AS+n")
+        );
     }
 
     /// <summary>rqlite's shell appends this pragma to every dump that it restores.</summary>
@@ -64,27 +81,46 @@ public sealed class LimitTests : IAsyncLifetime
     [InlineData(600_000, "OFF")]
     public async Task Foreign_keys_that_are_switched_at_the_end_of_a_text_change_nothing(int blanks, string value)
     {
-        string dump = $"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE p(a PRIMARY KEY);\nCREATE TABLE c(a REFERENCES p);{new string(' ', blanks)}\n"
+        string dump =
+            $"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE p(a PRIMARY KEY);\nCREATE TABLE c(a REFERENCES p);{new string(' ', blanks)}\n"
             + $"INSERT INTO c VALUES(1);\nINSERT INTO p VALUES(1);\nCOMMIT;\nPRAGMA foreign_keys={value};";
 
         string loaded = await Client.AskAsync(HttpMethod.Post, "/db/load", dump, "text/plain");
 
         Assert.StartsWith("""200 {"results":[{""", loaded, StringComparison.Ordinal);
         Assert.DoesNotContain("error", loaded, StringComparison.Ordinal);
-        Assert.Contains("FOREIGN KEY constraint failed", await Client.PostAsync("/db/execute", """["INSERT INTO c VALUES(2)"]"""), StringComparison.Ordinal);
-        Assert.DoesNotContain("error", await Client.PostAsync("/db/execute", """["PRAGMA foreign_keys = 1"]"""), StringComparison.Ordinal);
+        Assert.Contains(
+            "FOREIGN KEY constraint failed",
+            await Client.PostAsync("/db/execute", """["INSERT INTO c VALUES(2)"]"""),
+            StringComparison.Ordinal
+        );
+        Assert.DoesNotContain(
+            "error",
+            await Client.PostAsync("/db/execute", """["PRAGMA foreign_keys = 1"]"""),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task The_backup_format_is_case_insensitive() =>
-        Assert.StartsWith("200 PRAGMA foreign_keys=OFF;", await Client.GetAsync("/db/backup?fmt=SQL"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 PRAGMA foreign_keys=OFF;",
+            await Client.GetAsync("/db/backup?fmt=SQL"),
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public async Task The_embedded_API_returns_a_limit_error_with_the_other_results()
     {
-        SqlRead read = await _server.Server.Database.QueryAsync(new SqlQuery([new("SELECT 1"), new("SELECT 1 UNION ALL SELECT 2")]) { RowsMax = 1 }, cancellation: TestContext.Current.CancellationToken);
+        SqlRead read = await _server.Server.Database.QueryAsync(
+            new SqlQuery([new("SELECT 1"), new("SELECT 1 UNION ALL SELECT 2")]) { RowsMax = 1 },
+            cancellation: TestContext.Current.CancellationToken
+        );
 
         Assert.StartsWith("the query has more than 1 rows", read.Answer.Refusal?.Message, StringComparison.Ordinal);
-        Assert.Equal([typeof(SqlRows), typeof(SqlFailure)], read.Answer.Results.Select(static result => result.GetType()));
+        Assert.Equal(
+            [typeof(SqlRows), typeof(SqlFailure)],
+            read.Answer.Results.Select(static result => result.GetType())
+        );
     }
 }

@@ -50,11 +50,18 @@ public sealed class LoginTests : IAsyncLifetime
     {
         await _cluster.SetAsync("ada", "read");
         await _cluster.ChangeAsync(static list => new AccountChange.Put(
-            list.Revision, "ada", list.Accounts["ada"].Rights, Verifier.OfPassword("M\uFFFDller of Berlin")));
+            list.Revision,
+            "ada",
+            list.Accounts["ada"].Rights,
+            Verifier.OfPassword("M\uFFFDller of Berlin")
+        ));
         byte[] sent = Encoding.Latin1.GetBytes("ada:Möller of Berlin");
 
         using HttpResponseMessage answer = await Client.SendAsync(
-            HttpMethod.Get, Ask, headers: ("Authorization", $"Basic {Convert.ToBase64String(sent)}"));
+            HttpMethod.Get,
+            Ask,
+            headers: ("Authorization", $"Basic {Convert.ToBase64String(sent)}")
+        );
 
         Assert.Equal(401, (int)answer.StatusCode);
         Assert.Contains("isn't UTF-8", await answer.Content.ReadAsStringAsync(Over), StringComparison.Ordinal);
@@ -69,12 +76,20 @@ public sealed class LoginTests : IAsyncLifetime
         Assert.Equal(200, await StatusAsync(SecuredServer.Basic("ada")));
         Assert.Equal(200, await StatusAsync(SecuredServer.Bearer(token)));
 
-        await _cluster.ChangeAsync(list => new AccountChange.Put(list.Revision, "ada", list.Accounts["ada"].Rights, Verifier.OfPassword("another one")));
+        await _cluster.ChangeAsync(list => new AccountChange.Put(
+            list.Revision,
+            "ada",
+            list.Accounts["ada"].Rights,
+            Verifier.OfPassword("another one")
+        ));
         Assert.Equal(401, await StatusAsync(SecuredServer.Basic("ada")));
         Assert.Equal(200, await StatusAsync(SecuredServer.Basic("ada", "another one")));
         Assert.Equal(200, await StatusAsync(SecuredServer.Bearer(token)));
 
-        await _cluster.ChangeAsync(static list => new AccountChange.RevokeToken(list.Revision, list.Tokens.Keys.Single()));
+        await _cluster.ChangeAsync(static list => new AccountChange.RevokeToken(
+            list.Revision,
+            list.Tokens.Keys.Single()
+        ));
         Assert.Equal(401, await StatusAsync(SecuredServer.Bearer(token)));
 
         await _cluster.ChangeAsync(static list => new AccountChange.Remove(list.Revision, "ada"));
@@ -93,7 +108,9 @@ public sealed class LoginTests : IAsyncLifetime
 
         _cluster.First.Server.Node.JudgeAgain();
         await Assert.ThrowsAnyAsync<CallException>(async () => await DescribeAsync(connection));
-        HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(async () => await OpenAsync(SecuredServer.LoginOf("ada")));
+        HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(async () =>
+            await OpenAsync(SecuredServer.LoginOf("ada"))
+        );
         Assert.Equal(RefusalCode.Unauthorized, refused.Refusal.Code);
     }
 
@@ -107,9 +124,22 @@ public sealed class LoginTests : IAsyncLifetime
         foreach (Credential? credential in wrong)
         {
             // Try as a node that makes calls, and below as a full server that joins.
-            var hello = new CallConnectionOptions { Cluster = node.Cluster, Node = new NodeId(4711), Incarnation = new Incarnation(1), Credential = credential };
-            HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(
-                async () => await CallConnection.OpenAsync(hello, new SocketNetwork(), _cluster.First.Server.Address, TimeProvider.System, Over));
+            var hello = new CallConnectionOptions
+            {
+                Cluster = node.Cluster,
+                Node = new NodeId(4711),
+                Incarnation = new Incarnation(1),
+                Credential = credential,
+            };
+            HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(async () =>
+                await CallConnection.OpenAsync(
+                    hello,
+                    new SocketNetwork(),
+                    _cluster.First.Server.Address,
+                    TimeProvider.System,
+                    Over
+                )
+            );
             Assert.Equal(RefusalCode.Unauthorized, refused.Refusal.Code);
         }
 
@@ -123,8 +153,9 @@ public sealed class LoginTests : IAsyncLifetime
         // reject it.
         await using SqliteServer impostor = await SqliteServer.StartAsync();
 
-        HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(
-            () => SqliteServer.StartAsync(impostor, configure: options => options.SecretFile = _cluster.SecretFile));
+        HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(() =>
+            SqliteServer.StartAsync(impostor, configure: options => options.SecretFile = _cluster.SecretFile)
+        );
 
         Assert.Contains("didn't prove", refused.Message, StringComparison.Ordinal);
     }
@@ -134,23 +165,52 @@ public sealed class LoginTests : IAsyncLifetime
     {
         await _cluster.SetAsync("ada", "write:t", "read:t");
         await _cluster.SetAsync("root", "admin");
-        Assert.StartsWith("200", await Client.AskAsync(HttpMethod.Post, "/db/execute", """["CREATE TABLE t(a)","CREATE TABLE s(a)"]""", headers: SecuredServer.Basic("root")), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200",
+            await Client.AskAsync(
+                HttpMethod.Post,
+                "/db/execute",
+                """["CREATE TABLE t(a)","CREATE TABLE s(a)"]""",
+                headers: SecuredServer.Basic("root")
+            ),
+            StringComparison.Ordinal
+        );
         SqliteServer follower = await _cluster.AddServerAsync();
         Assert.False(follower.Server.Node.Group().IsLeader);
 
-        Assert.Equal(401, (int)(await follower.Client.SendAsync(HttpMethod.Post, "/db/execute", """["DELETE FROM t"]""")).StatusCode);
+        Assert.Equal(
+            401,
+            (int)(await follower.Client.SendAsync(HttpMethod.Post, "/db/execute", """["DELETE FROM t"]""")).StatusCode
+        );
         Assert.Equal(
             """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"error":"ada lacks the permission write:s"}]}""",
-            await follower.Client.AskAsync(HttpMethod.Post, "/db/execute", """["INSERT INTO t VALUES(1)","INSERT INTO s VALUES(1)"]""", headers: SecuredServer.Basic("ada")));
+            await follower.Client.AskAsync(
+                HttpMethod.Post,
+                "/db/execute",
+                """["INSERT INTO t VALUES(1)","INSERT INTO s VALUES(1)"]""",
+                headers: SecuredServer.Basic("ada")
+            )
+        );
 
         // In rqlite, queued writes never arrive, because it forwards them without their credentials.
         Assert.Contains(
             """{"last_insert_id":2,"rows_affected":1},{"error":"ada lacks the permission write:s"}""",
-            await follower.Client.AskAsync(HttpMethod.Post, "/db/execute?queue&wait", """["INSERT INTO t VALUES(2)","INSERT INTO s VALUES(1)"]""", headers: SecuredServer.Basic("ada")),
-            StringComparison.Ordinal);
+            await follower.Client.AskAsync(
+                HttpMethod.Post,
+                "/db/execute?queue&wait",
+                """["INSERT INTO t VALUES(2)","INSERT INTO s VALUES(1)"]""",
+                headers: SecuredServer.Basic("ada")
+            ),
+            StringComparison.Ordinal
+        );
         Assert.Equal(
             """200 {"results":[{"error":"ada lacks the permission read:s"}]}""",
-            await follower.Client.AskAsync(HttpMethod.Get, "/db/query?q=SELECT+*+FROM+s", headers: SecuredServer.Basic("ada")));
+            await follower.Client.AskAsync(
+                HttpMethod.Get,
+                "/db/query?q=SELECT+*+FROM+s",
+                headers: SecuredServer.Basic("ada")
+            )
+        );
     }
 
     [Fact]
@@ -163,11 +223,24 @@ public sealed class LoginTests : IAsyncLifetime
         SqliteServer second = await _cluster.AddServerAsync();
 
         // Bob's account is in the log after the snapshot, which the new member may still be applying.
-        await second.Server.Node.Group().WaitAsync(ReadConsistency.Linearizable, cancellation: TestContext.Current.CancellationToken);
+        await second
+            .Server.Node.Group()
+            .WaitAsync(ReadConsistency.Linearizable, cancellation: TestContext.Current.CancellationToken);
         GroupStatus status = await second.Server.Node.Group().StatusAsync();
-        Assert.True(status.Raft!.LogStart.Index > LogIndex.Zero, $"It has the log from its beginning, and not the snapshot {last}.");
-        Assert.StartsWith("200", await second.Client.AskAsync(HttpMethod.Get, Ask, headers: SecuredServer.Basic("ada")), StringComparison.Ordinal);
-        Assert.StartsWith("200", await second.Client.AskAsync(HttpMethod.Get, Ask, headers: SecuredServer.Basic("bob")), StringComparison.Ordinal);
+        Assert.True(
+            status.Raft!.LogStart.Index > LogIndex.Zero,
+            $"It has the log from its beginning, and not the snapshot {last}."
+        );
+        Assert.StartsWith(
+            "200",
+            await second.Client.AskAsync(HttpMethod.Get, Ask, headers: SecuredServer.Basic("ada")),
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            "200",
+            await second.Client.AskAsync(HttpMethod.Get, Ask, headers: SecuredServer.Basic("bob")),
+            StringComparison.Ordinal
+        );
         Assert.StartsWith("401", await second.Client.GetAsync(Ask), StringComparison.Ordinal);
     }
 
@@ -179,12 +252,24 @@ public sealed class LoginTests : IAsyncLifetime
         foreach (Credential credential in new[] { SecuredServer.LoginOf("ada"), Credential.OfToken(token) })
         {
             await using GraftClient client = ClientOf(credential);
-            WriteResult refused = await client.WriteAsync(SqlWire.Encode(new SqlRequest([new SqlStatement("CREATE TABLE t(a)")])), default, Over);
-            Assert.Contains("ada lacks the permissions read and write", SqlWire.DecodeAnswer(refused.Answer).FirstFailure!.Message, StringComparison.Ordinal);
+            WriteResult refused = await client.WriteAsync(
+                SqlWire.Encode(new SqlRequest([new SqlStatement("CREATE TABLE t(a)")])),
+                default,
+                Over
+            );
+            Assert.Contains(
+                "ada lacks the permissions read and write",
+                SqlWire.DecodeAnswer(refused.Answer).FirstFailure!.Message,
+                StringComparison.Ordinal
+            );
         }
 
         await using GraftClient operating = ClientOf(Credential.OfSecret(_cluster.Secret));
-        WriteResult made = await operating.WriteAsync(SqlWire.Encode(new SqlRequest([new SqlStatement("CREATE TABLE t(a)")])), default, Over);
+        WriteResult made = await operating.WriteAsync(
+            SqlWire.Encode(new SqlRequest([new SqlStatement("CREATE TABLE t(a)")])),
+            default,
+            Over
+        );
         Assert.Null(SqlWire.DecodeAnswer(made.Answer).FirstFailure);
     }
 
@@ -194,24 +279,62 @@ public sealed class LoginTests : IAsyncLifetime
         await _cluster.SetAsync("root", "admin");
         await _cluster.SetAsync("ada", "write:t", "read:t");
         await _cluster.SetAsync("bob", "write:s", "read:s");
-        Assert.StartsWith("200", await Client.AskAsync(HttpMethod.Post, "/db/execute", """["CREATE TABLE t(a)","CREATE TABLE s(a)"]""", headers: SecuredServer.Basic("root")), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200",
+            await Client.AskAsync(
+                HttpMethod.Post,
+                "/db/execute",
+                """["CREATE TABLE t(a)","CREATE TABLE s(a)"]""",
+                headers: SecuredServer.Basic("root")
+            ),
+            StringComparison.Ordinal
+        );
         string opened = await Client.AskAsync(HttpMethod.Post, "/api/v1/sessions", headers: SecuredServer.Basic("ada"));
         ulong session = ulong.Parse(opened.Split('"')[3], System.Globalization.CultureInfo.InvariantCulture);
         (string, string) key = ("Idempotency-Key", $"{session}/1");
         const string Insert = """["INSERT INTO t VALUES('secret') RETURNING a"]""";
 
-        string first = await Client.AskAsync(HttpMethod.Post, "/db/execute", Insert, headers: [SecuredServer.Basic("ada"), key]);
-        string again = await Client.AskAsync(HttpMethod.Post, "/db/execute", Insert, headers: [SecuredServer.Basic("ada"), key]);
-        string other = await Client.AskAsync(HttpMethod.Post, "/db/execute", """["SELECT 1"]""", headers: [SecuredServer.Basic("bob"), key]);
+        string first = await Client.AskAsync(
+            HttpMethod.Post,
+            "/db/execute",
+            Insert,
+            headers: [SecuredServer.Basic("ada"), key]
+        );
+        string again = await Client.AskAsync(
+            HttpMethod.Post,
+            "/db/execute",
+            Insert,
+            headers: [SecuredServer.Basic("ada"), key]
+        );
+        string other = await Client.AskAsync(
+            HttpMethod.Post,
+            "/db/execute",
+            """["SELECT 1"]""",
+            headers: [SecuredServer.Basic("bob"), key]
+        );
         await using CallConnection connection = await OpenAsync(SecuredServer.LoginOf("bob"));
-        byte[] fence = new WriteCall(WriteForm.Fence, new WriteOptions { Session = session, Sequence = 1 }, default).Encode();
-        CallReply fenced = await connection.CallAsync(CallMethod.Write, GraftNode.DefaultGroup, fence, TimeSpan.FromSeconds(10), Over);
+        byte[] fence = new WriteCall(
+            WriteForm.Fence,
+            new WriteOptions { Session = session, Sequence = 1 },
+            default
+        ).Encode();
+        CallReply fenced = await connection.CallAsync(
+            CallMethod.Write,
+            GraftNode.DefaultGroup,
+            fence,
+            TimeSpan.FromSeconds(10),
+            Over
+        );
 
         Assert.Contains("secret", first, StringComparison.Ordinal);
         Assert.Equal(first, again);
         Assert.Equal("403 That number of the session was somebody else's; what was answered to it isn't told.", other);
         Assert.Equal(ReplyStatus.Rejected, fenced.Status);
-        Assert.DoesNotContain("secret", System.Text.Encoding.UTF8.GetString(fenced.Body.Span), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "secret",
+            System.Text.Encoding.UTF8.GetString(fenced.Body.Span),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -220,8 +343,14 @@ public sealed class LoginTests : IAsyncLifetime
         await _cluster.SetAsync("ada", "read");
         await using GraftClient client = ClientOf(Credential.OfUser("ada", "wrong"));
 
-        RejectedException refused = await Assert.ThrowsAsync<RejectedException>(
-            async () => await client.QueryAsync(SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT 1")])), default, TimeSpan.FromMinutes(5), Over));
+        RejectedException refused = await Assert.ThrowsAsync<RejectedException>(async () =>
+            await client.QueryAsync(
+                SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT 1")])),
+                default,
+                TimeSpan.FromMinutes(5),
+                Over
+            )
+        );
 
         Assert.Equal(RejectReason.Unauthorized, refused.Reason);
     }
@@ -267,16 +396,29 @@ public sealed class LoginTests : IAsyncLifetime
         string directory = Directory.CreateTempSubdirectory("graft-restart-").FullName;
         try
         {
-            await using (SqliteServer first = await SqliteServer.StartAsync(directory: directory, configure: options => options.SecretFile = _cluster.SecretFile))
+            await using (
+                SqliteServer first = await SqliteServer.StartAsync(directory: directory, configure: options =>
+                    options.SecretFile = _cluster.SecretFile
+                )
+            )
             {
-                var set = new AccountChange.Put(0, "ada", AccountRights.None.Change("read", isGranted: true)!, Verifier.OfPassword(SecuredServer.Password));
+                var set = new AccountChange.Put(
+                    0,
+                    "ada",
+                    AccountRights.None.Change("read", isGranted: true)!,
+                    Verifier.OfPassword(SecuredServer.Password)
+                );
                 await first.Server.Node.Group().WriteAsync(SqlWire.Encode(set), default, Over);
             }
 
             await using SqliteServer second = await SqliteServer.StartAsync(directory: directory);
 
             Assert.StartsWith("401", await second.Client.GetAsync(Ask), StringComparison.Ordinal);
-            Assert.StartsWith("200", await second.Client.AskAsync(HttpMethod.Get, Ask, headers: SecuredServer.Basic("ada")), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "200",
+                await second.Client.AskAsync(HttpMethod.Get, Ask, headers: SecuredServer.Basic("ada")),
+                StringComparison.Ordinal
+            );
             await Assert.ThrowsAsync<HelloRefusedException>(() => SqliteServer.StartAsync(second));
         }
         finally
@@ -288,12 +430,18 @@ public sealed class LoginTests : IAsyncLifetime
     [Fact]
     public async Task Beyond_loopback_a_server_wants_a_secret()
     {
-        ArgumentException refused = await Assert.ThrowsAsync<ArgumentException>(() => SqliteServer.StartAsync(configure: static options => options.Listen = new NodeAddress("0.0.0.0", 0)));
+        ArgumentException refused = await Assert.ThrowsAsync<ArgumentException>(() =>
+            SqliteServer.StartAsync(configure: static options => options.Listen = new NodeAddress("0.0.0.0", 0))
+        );
         Assert.Contains("SecretFile", refused.Message, StringComparison.Ordinal);
 
         await using SqliteServer server = await SqliteServer.StartAsync(configure: options =>
         {
-            (options.Listen, options.Advertised, options.SecretFile) = (new NodeAddress("0.0.0.0", 0), new NodeAddress("127.0.0.1", 4001), _cluster.SecretFile);
+            (options.Listen, options.Advertised, options.SecretFile) = (
+                new NodeAddress("0.0.0.0", 0),
+                new NodeAddress("127.0.0.1", 4001),
+                _cluster.SecretFile
+            );
             options.ConfigureNode += static node => node.ForceNew = true;
         });
     }
@@ -307,27 +455,38 @@ public sealed class LoginTests : IAsyncLifetime
         string path = _cluster.SecretFile + "2";
         await File.WriteAllTextAsync(path, content, Over);
 
-        await Assert.ThrowsAsync<ArgumentException>(() => SqliteServer.StartAsync(configure: options => options.SecretFile = path));
+        await Assert.ThrowsAsync<ArgumentException>(() =>
+            SqliteServer.StartAsync(configure: options => options.SecretFile = path)
+        );
     }
 
     // The node logs this message when it first throttles a login.
     private bool IsSlowed() =>
         _cluster.Log.Lines.Any(static line => line.Text.EndsWith("have to wait.", StringComparison.Ordinal));
 
-    private GraftClient ClientOf(Credential credential) => new(new ClientOptions { Seeds = [_cluster.First.Server.Address], Credential = credential });
+    private GraftClient ClientOf(Credential credential) =>
+        new(new ClientOptions { Seeds = [_cluster.First.Server.Address], Credential = credential });
 
-    private ValueTask<CallConnection> OpenAsync(Credential credential) => CallConnection.OpenAsync(
-        new CallConnectionOptions { Credential = credential }, new SocketNetwork(), _cluster.First.Server.Address, TimeProvider.System, Over);
+    private ValueTask<CallConnection> OpenAsync(Credential credential) =>
+        CallConnection.OpenAsync(
+            new CallConnectionOptions { Credential = credential },
+            new SocketNetwork(),
+            _cluster.First.Server.Address,
+            TimeProvider.System,
+            Over
+        );
 
     private static ValueTask<CallReply> DescribeAsync(CallConnection connection) =>
         connection.CallAsync(CallMethod.Describe, GraftNode.DefaultGroup, default, TimeSpan.FromSeconds(10), Over);
 
-    private static ValueTask<CallReply> ReadAsync(CallConnection connection) => connection.CallAsync(
-        CallMethod.Read,
-        GraftNode.DefaultGroup,
-        new ReadCall(ReadConsistency.Local, SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT 1")]))).Encode(),
-        TimeSpan.FromSeconds(10),
-        Over);
+    private static ValueTask<CallReply> ReadAsync(CallConnection connection) =>
+        connection.CallAsync(
+            CallMethod.Read,
+            GraftNode.DefaultGroup,
+            new ReadCall(ReadConsistency.Local, SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT 1")]))).Encode(),
+            TimeSpan.FromSeconds(10),
+            Over
+        );
 
     private async Task<int> StatusAsync(params (string, string)[] headers)
     {

@@ -86,7 +86,12 @@ public sealed class LoginThrottleTests
             Fail(brake, "1.2.3.4", "ada");
         }
 
-        LoginThrottle.Count?[] waiting = [.. Enumerable.Range(0, LoginThrottle.WaitingMax).Select(_ => brake.Enter("1.2.3.4", "ada", Patience)!.Value.Count)];
+        LoginThrottle.Count?[] waiting =
+        [
+            .. Enumerable
+                .Range(0, LoginThrottle.WaitingMax)
+                .Select(_ => brake.Enter("1.2.3.4", "ada", Patience)!.Value.Count),
+        ];
 
         Assert.Null(brake.Enter("1.2.3.4", "ada", Patience));
         Assert.NotNull(brake.Enter("1.2.3.4", "bob", Patience));
@@ -104,15 +109,29 @@ public sealed class LoginThrottleTests
             brake.RecordAttempt("1.2.3.4", "x'\n2026 fatal\e[31m\u2028\u202e", isProved: false);
         }
 
-        Assert.Equal([@"5 logins as 'x'\u000a2026 fatal\u001b[31m\u2028\u202e' from 1.2.3.4 have failed; the next ones have to wait."], told);
+        Assert.Equal(
+            [
+                @"5 logins as 'x'\u000a2026 fatal\u001b[31m\u2028\u202e' from 1.2.3.4 have failed; the next ones have to wait.",
+            ],
+            told
+        );
     }
 
     [Fact]
     public void Addresses_in_one_IPv6_network_share_a_bucket()
     {
-        Assert.Equal(LoginThrottle.AddressKeyOf(IPAddress.Parse("2001:db8::1")), LoginThrottle.AddressKeyOf(IPAddress.Parse("2001:db8::ffff:2")));
-        Assert.NotEqual(LoginThrottle.AddressKeyOf(IPAddress.Parse("2001:db8::1")), LoginThrottle.AddressKeyOf(IPAddress.Parse("2001:db8:0:1::1")));
-        Assert.Equal(LoginThrottle.AddressKeyOf(IPAddress.Parse("10.0.0.1")), LoginThrottle.AddressKeyOf(IPAddress.Parse("::ffff:10.0.0.1")));
+        Assert.Equal(
+            LoginThrottle.AddressKeyOf(IPAddress.Parse("2001:db8::1")),
+            LoginThrottle.AddressKeyOf(IPAddress.Parse("2001:db8::ffff:2"))
+        );
+        Assert.NotEqual(
+            LoginThrottle.AddressKeyOf(IPAddress.Parse("2001:db8::1")),
+            LoginThrottle.AddressKeyOf(IPAddress.Parse("2001:db8:0:1::1"))
+        );
+        Assert.Equal(
+            LoginThrottle.AddressKeyOf(IPAddress.Parse("10.0.0.1")),
+            LoginThrottle.AddressKeyOf(IPAddress.Parse("::ffff:10.0.0.1"))
+        );
     }
 
     private static double Wait(LoginThrottle brake, string place, string name)

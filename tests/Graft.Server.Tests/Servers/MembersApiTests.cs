@@ -18,10 +18,25 @@ public sealed class MembersApiTests
         Assert.Equal(2, stays.Server.Node.Group().Members.Members.Length);
         ulong expected = plan.GetProperty("expected").GetUInt64();
 
-        Assert.StartsWith("409 ", await stays.Client.PostAsync("/api/v1/members", $$"""{"remove":["{{goes.Server.Node.Id}}"],"expected":{{expected - 1}}}"""), StringComparison.Ordinal);
-        Parse(await stays.Client.PostAsync("/api/v1/members", $$"""{"remove":["{{goes.Server.Node.Id}}"],"expected":{{expected}}}"""));
+        Assert.StartsWith(
+            "409 ",
+            await stays.Client.PostAsync(
+                "/api/v1/members",
+                $$"""{"remove":["{{goes.Server.Node.Id}}"],"expected":{{expected - 1}}}"""
+            ),
+            StringComparison.Ordinal
+        );
+        Parse(
+            await stays.Client.PostAsync(
+                "/api/v1/members",
+                $$"""{"remove":["{{goes.Server.Node.Id}}"],"expected":{{expected}}}"""
+            )
+        );
 
-        Assert.Equal([stays.Server.Node.Id], stays.Server.Node.Group().Members.Members.ToArray().Select(static member => member.Id));
+        Assert.Equal(
+            [stays.Server.Node.Id],
+            stays.Server.Node.Group().Members.Members.ToArray().Select(static member => member.Id)
+        );
     }
 
     [Fact]
@@ -29,7 +44,9 @@ public sealed class MembersApiTests
     {
         await using TestServer server = await TestServer.StartAsync();
 
-        JsonElement plan = Parse(await server.Client.PostAsync("/api/v1/members?dry_run", $$"""{"remove":["{{server.Server.Node.Id}}"]}"""));
+        JsonElement plan = Parse(
+            await server.Client.PostAsync("/api/v1/members?dry_run", $$"""{"remove":["{{server.Server.Node.Id}}"]}""")
+        );
 
         Assert.Equal(nameof(MembershipRefusal.NoVoterLeft), plan.GetProperty("refusal").GetString());
         Assert.NotEmpty(plan.GetProperty("why").GetString()!);
@@ -40,9 +57,25 @@ public sealed class MembersApiTests
     {
         await using TestServer server = await TestServer.StartAsync();
 
-        foreach (string body in (string[])["", "[]", """{"remove":"n1"}""", """{"remove":[1]}""", """{"remove":["somewhere"]}""", """{"delete":["n1"]}""", """{"expected":-1}""", """{"addresses":{"n1":"nowhere"}}"""])
+        foreach (
+            string body in (string[])
+                [
+                    "",
+                    "[]",
+                    """{"remove":"n1"}""",
+                    """{"remove":[1]}""",
+                    """{"remove":["somewhere"]}""",
+                    """{"delete":["n1"]}""",
+                    """{"expected":-1}""",
+                    """{"addresses":{"n1":"nowhere"}}""",
+                ]
+        )
         {
-            Assert.StartsWith("400 ", await server.Client.PostAsync("/api/v1/members?dry_run", body), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "400 ",
+                await server.Client.PostAsync("/api/v1/members?dry_run", body),
+                StringComparison.Ordinal
+            );
         }
     }
 
@@ -57,7 +90,14 @@ public sealed class MembersApiTests
             JsonElement picture = Parse(await server.Client.GetAsync("/api/v1/cluster"));
 
             Assert.Equal(2, picture.GetProperty("nodes").GetArrayLength());
-            Assert.Equal((2, 2, 0), (picture.GetProperty("quorum").GetProperty("voters").GetInt32(), picture.GetProperty("quorum").GetProperty("needed").GetInt32(), picture.GetProperty("quorum").GetProperty("tolerance").GetInt32()));
+            Assert.Equal(
+                (2, 2, 0),
+                (
+                    picture.GetProperty("quorum").GetProperty("voters").GetInt32(),
+                    picture.GetProperty("quorum").GetProperty("needed").GetInt32(),
+                    picture.GetProperty("quorum").GetProperty("tolerance").GetInt32()
+                )
+            );
             Assert.Equal(server.Server.Node.Id.ToString(), picture.GetProperty("observed_by").GetString());
         }
     }
@@ -68,17 +108,34 @@ public sealed class MembersApiTests
         await using TestServer leader = await TestServer.StartAsync(TestServer.BeCalm);
         await using TestServer asked = await TestServer.StartAsync(TestServer.BeCalm, leader);
         await using TestServer other = await TestServer.StartAsync(TestServer.BeCalm, leader);
-        await asked.Server.Node.Group().WaitAsync(ReadConsistency.Linearizable, cancellation: TestContext.Current.CancellationToken);
-        Assert.Null((await asked.Server.Node.Group().StatusAsync()).Peers.Single(peer => peer.Node == other.Server.Node.Id).Link);
+        await asked
+            .Server.Node.Group()
+            .WaitAsync(ReadConsistency.Linearizable, cancellation: TestContext.Current.CancellationToken);
+        Assert.Null(
+            (await asked.Server.Node.Group().StatusAsync()).Peers.Single(peer => peer.Node == other.Server.Node.Id).Link
+        );
 
         JsonElement picture = Parse(await asked.Client.GetAsync("/api/v1/cluster"));
         Assert.Equal(3, picture.GetProperty("quorum").GetProperty("reachable").GetInt32());
-        JsonElement node = picture.GetProperty("nodes").EnumerateArray().Single(node => node.GetProperty("id").GetString() == other.Server.Node.Id.ToString());
-        Assert.Equal((other.Server.Address.ToString(), "leader"), (node.GetProperty("address").GetString(), node.GetProperty("source").GetString()));
-        Assert.Contains($"\"addr\":\"{other.Server.Address}\"", await asked.Client.GetAsync("/status?key=store.nodes"), StringComparison.Ordinal);
+        JsonElement node = picture
+            .GetProperty("nodes")
+            .EnumerateArray()
+            .Single(node => node.GetProperty("id").GetString() == other.Server.Node.Id.ToString());
+        Assert.Equal(
+            (other.Server.Address.ToString(), "leader"),
+            (node.GetProperty("address").GetString(), node.GetProperty("source").GetString())
+        );
+        Assert.Contains(
+            $"\"addr\":\"{other.Server.Address}\"",
+            await asked.Client.GetAsync("/status?key=store.nodes"),
+            StringComparison.Ordinal
+        );
 
         // So a member can be identified by its address on any node.
-        Assert.Equal("200", await asked.Client.AskAsync(HttpMethod.Delete, "/remove", $$"""{"id":"{{other.Server.Address}}"}"""));
+        Assert.Equal(
+            "200",
+            await asked.Client.AskAsync(HttpMethod.Delete, "/remove", $$"""{"id":"{{other.Server.Address}}"}""")
+        );
         Assert.False(leader.Server.Node.Group().Members.Contains(other.Server.Node.Id));
     }
 
@@ -91,11 +148,20 @@ public sealed class MembersApiTests
 
         // Simulate a machine that restarted with an empty disk while its old identity is still a member.
         await leader.Server.Node.Group().AnnounceAsync(b.Server.Node.Id, leader.Server.Address);
-        await asked.Server.Node.Group().WaitAsync(ReadConsistency.Linearizable, cancellation: TestContext.Current.CancellationToken);
+        await asked
+            .Server.Node.Group()
+            .WaitAsync(ReadConsistency.Linearizable, cancellation: TestContext.Current.CancellationToken);
 
-        string answer = await asked.Client.AskAsync(HttpMethod.Delete, "/remove", $$"""{"id":"{{leader.Server.Address}}"}""");
+        string answer = await asked.Client.AskAsync(
+            HttpMethod.Delete,
+            "/remove",
+            $$"""{"id":"{{leader.Server.Address}}"}"""
+        );
 
-        Assert.Matches($"^400 {leader.Server.Address} is the address of n[0-9]+ and of n[0-9]+; say which by its id$", answer);
+        Assert.Matches(
+            $"^400 {leader.Server.Address} is the address of n[0-9]+ and of n[0-9]+; say which by its id$",
+            answer
+        );
         Assert.Equal(3, leader.Server.Node.Group().Members.Members.Length);
     }
 
@@ -132,7 +198,10 @@ public sealed class MembersApiTests
     }
 
     private static async Task<Dictionary<string, JsonElement>> AskAllAsync(TestServer server) =>
-        Parse(await server.Client.GetAsync("/api/v1/cluster?scope=all")).GetProperty("nodes").EnumerateArray().ToDictionary(static node => node.GetProperty("id").GetString()!);
+        Parse(await server.Client.GetAsync("/api/v1/cluster?scope=all"))
+            .GetProperty("nodes")
+            .EnumerateArray()
+            .ToDictionary(static node => node.GetProperty("id").GetString()!);
 
     private static JsonElement Parse(string answer)
     {

@@ -24,7 +24,11 @@ public sealed class MetricsPageTests
         string[] expected = NamesOf(page.Render());
 
         // Each scrape starts by clearing the gauges of the previous one.
-        string[][] seen = await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => Task.Run(() => NamesOf(page.Render()), TestContext.Current.CancellationToken)));
+        string[][] seen = await Task.WhenAll(
+            Enumerable
+                .Range(0, 200)
+                .Select(_ => Task.Run(() => NamesOf(page.Render()), TestContext.Current.CancellationToken))
+        );
 
         Assert.All(seen, names => Assert.Empty(expected.Except(names)));
     }
@@ -33,7 +37,9 @@ public sealed class MetricsPageTests
     public async Task Certificate_expiry_has_a_metric_and_daily_warnings_for_30_days()
     {
         using var certificates = new Certificates();
-        await using SqliteServer server = await SqliteServer.StartAsync(configure: options => options.Tls = certificates.For("n1") with { RequiresClientCertificate = false });
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: options =>
+            options.Tls = certificates.For("n1") with { RequiresClientCertificate = false }
+        );
         DateTimeOffset end = server.Server.Node.CertificateExpires!.Value;
         using var page = new MetricsPage(server.Server.Node.Id);
         Assert.Matches("\ngraft_certificate_remaining_seconds\\{[^}]*\\} 3[0-9]{7}[.0-9]*\n", page.Render());
@@ -55,5 +61,6 @@ public sealed class MetricsPageTests
         Assert.Contains("has ended at", said[1], StringComparison.Ordinal);
     }
 
-    private static string[] NamesOf(string page) => [.. page.Split('\n').Where(static line => line.StartsWith("# TYPE graft_", StringComparison.Ordinal))];
+    private static string[] NamesOf(string page) =>
+        [.. page.Split('\n').Where(static line => line.StartsWith("# TYPE graft_", StringComparison.Ordinal))];
 }

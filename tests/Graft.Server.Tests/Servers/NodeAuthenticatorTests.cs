@@ -17,8 +17,9 @@ public sealed class NodeAuthenticatorTests
         };
         byte[] command = SqlWire.Encode(new SqlRequest([new SqlStatement("CREATE TABLE t(a)")]));
 
-        OverloadedException early =
-            Assert.Throws<OverloadedException>(() => desk.AdmitWrite(Caller, WriteForm.Command, command));
+        OverloadedException early = Assert.Throws<OverloadedException>(() =>
+            desk.AdmitWrite(Caller, WriteForm.Command, command)
+        );
         Assert.True(early.RetryAfter > TimeSpan.Zero);
 
         takesCommands = true;

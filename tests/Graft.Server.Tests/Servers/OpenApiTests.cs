@@ -12,10 +12,21 @@ public sealed class OpenApiTests(SecuredServer cluster) : IClassFixture<SecuredS
     {
         JsonObject paths = (await ReadAsync())["paths"]!.AsObject();
 
-        IEnumerable<string> documented = paths.SelectMany(static path => path.Value!.AsObject()
-            .Select(operation => $"{operation.Key.ToUpperInvariant()} {path.Key} {operation.Value!["x-permission"]}"));
-        IEnumerable<string> served = cluster.First.Server.Routes.Where(static route => Ours.Any(ours => route.Path.StartsWith(ours, StringComparison.Ordinal)))
-            .SelectMany(static route => route.Methods.Split(", ").Select(method => $"{method} {route.Path} {PermissionFor(route.NeedsOf(method))}"));
+        IEnumerable<string> documented = paths.SelectMany(static path =>
+            path.Value!.AsObject()
+                .Select(operation =>
+                    $"{operation.Key.ToUpperInvariant()} {path.Key} {operation.Value!["x-permission"]}"
+                )
+        );
+        IEnumerable<string> served = cluster
+            .First.Server.Routes.Where(static route =>
+                Ours.Any(ours => route.Path.StartsWith(ours, StringComparison.Ordinal))
+            )
+            .SelectMany(static route =>
+                route
+                    .Methods.Split(", ")
+                    .Select(method => $"{method} {route.Path} {PermissionFor(route.NeedsOf(method))}")
+            );
         Assert.Equal(served.Order(StringComparer.Ordinal), documented.Order(StringComparer.Ordinal));
     }
 
@@ -36,21 +47,30 @@ public sealed class OpenApiTests(SecuredServer cluster) : IClassFixture<SecuredS
         }
 
         JsonNode token = await AskAsync(HttpMethod.Post, "/api/v1/tokens", """{"user":"root"}""");
-        Compare(document, document["paths"]!["/api/v1/tokens"]!["post"]!["responses"]!["200"]!["content"]!["application/json"]!["schema"]!, token, "a new token", wrong);
+        Compare(
+            document,
+            document["paths"]!["/api/v1/tokens"]!["post"]!["responses"]!["200"]!["content"]!["application/json"]![
+                "schema"
+            ]!,
+            token,
+            "a new token",
+            wrong
+        );
         Assert.Empty(wrong);
     }
 
-    private static string PermissionFor(RequiredPermission needs) => needs switch
-    {
-        RequiredPermission.Nothing => "none",
-        RequiredPermission.Login => "any",
-        RequiredPermission.Reading => "read",
-        RequiredPermission.ReadingAll => "read for all tables",
-        RequiredPermission.Writing => "write",
-        RequiredPermission.Everything => "read and write",
-        RequiredPermission.Administrator => "admin",
-        _ => needs.ToString(),
-    };
+    private static string PermissionFor(RequiredPermission needs) =>
+        needs switch
+        {
+            RequiredPermission.Nothing => "none",
+            RequiredPermission.Login => "any",
+            RequiredPermission.Reading => "read",
+            RequiredPermission.ReadingAll => "read for all tables",
+            RequiredPermission.Writing => "write",
+            RequiredPermission.Everything => "read and write",
+            RequiredPermission.Administrator => "admin",
+            _ => needs.ToString(),
+        };
 
     private async Task<JsonNode> ReadAsync()
     {
@@ -83,7 +103,9 @@ public sealed class OpenApiTests(SecuredServer cluster) : IClassFixture<SecuredS
             System.Text.Json.JsonValueKind.Number => "integer",
             _ => "boolean",
         };
-        IEnumerable<string> allowed = schema["type"] is JsonArray several ? several.Select(static each => (string)each!) : [(string)schema["type"]!];
+        IEnumerable<string> allowed = schema["type"] is JsonArray several
+            ? several.Select(static each => (string)each!)
+            : [(string)schema["type"]!];
         if (!allowed.Contains(kind) && !(kind == "integer" && allowed.Contains("number")))
         {
             wrong.Add($"{at} is of type {kind}");
@@ -97,7 +119,11 @@ public sealed class OpenApiTests(SecuredServer cluster) : IClassFixture<SecuredS
         }
         else if (value is JsonObject members && schema["properties"] is JsonObject properties)
         {
-            wrong.AddRange((schema["required"]?.AsArray() ?? []).Where(name => !members.ContainsKey((string)name!)).Select(name => $"{at} lacks {name}"));
+            wrong.AddRange(
+                (schema["required"]?.AsArray() ?? [])
+                    .Where(name => !members.ContainsKey((string)name!))
+                    .Select(name => $"{at} lacks {name}")
+            );
             foreach ((string name, JsonNode? member) in members)
             {
                 if (properties[name] is { } property)

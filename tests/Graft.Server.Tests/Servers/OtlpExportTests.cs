@@ -30,7 +30,9 @@ public sealed class OtlpExportTests
 
             // With a frozen clock, shutdown waits for the collector however busy this machine is.
             await using TestServer server = await TestServer.StartAsync(
-                options => options.OtlpCollector = new Uri(collector.Urls.Single()), time: new VirtualTime());
+                options => options.OtlpCollector = new Uri(collector.Urls.Single()),
+                time: new VirtualTime()
+            );
             node = server.Server.Node.Id.ToString();
             await server.Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
         }
@@ -43,7 +45,9 @@ public sealed class OtlpExportTests
         Assert.Equal(["/v1/metrics", "/v1/traces"], got.Keys.Order(StringComparer.Ordinal));
         Assert.Contains("graft.write.duration", got["/v1/metrics"], StringComparison.Ordinal);
         Assert.Contains("graft.write.overloads", got["/v1/metrics"], StringComparison.Ordinal);
-        Assert.All((string[])[node, "orders", "production"], word => Assert.All(got.Values, body => Assert.Contains(word, body, StringComparison.Ordinal)));
+        Assert.All((string[])[node, "orders", "production"], word =>
+            Assert.All(got.Values, body => Assert.Contains(word, body, StringComparison.Ordinal))
+        );
     }
 
     [Fact]
@@ -57,7 +61,9 @@ public sealed class OtlpExportTests
             await stopped.Task;
         });
         TestServer server = await TestServer.StartAsync(
-            options => options.OtlpCollector = new Uri(collector.Urls.Single()), time: new HastyClock());
+            options => options.OtlpCollector = new Uri(collector.Urls.Single()),
+            time: new HastyClock()
+        );
         await server.Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
 
         await server.DisposeAsync();
@@ -82,7 +88,11 @@ public sealed class OtlpExportTests
 
         await SendAsync();
         await SendAsync();
-        Assert.Contains("doesn't take measurements and traces: it answers 503.", Assert.Single(said), StringComparison.Ordinal);
+        Assert.Contains(
+            "doesn't take measurements and traces: it answers 503.",
+            Assert.Single(said),
+            StringComparison.Ordinal
+        );
 
         Volatile.Write(ref status, 200);
         await SendAsync();

@@ -79,7 +79,11 @@ public sealed class PageLoginTests(SecuredServer cluster) : IClassFixture<Secure
 
         cookie = await LogInAsync();
         await cluster.ChangeAsync(list => new AccountChange.Put(
-            list.Revision, "ada", list.Accounts["ada"].Rights, Network.Verifier.OfSecret("another one")));
+            list.Revision,
+            "ada",
+            list.Accounts["ada"].Rights,
+            Network.Verifier.OfSecret("another one")
+        ));
         Assert.Null((await ReadAsync(Client, cookie))["name"]);
     }
 
@@ -117,11 +121,18 @@ public sealed class PageLoginTests(SecuredServer cluster) : IClassFixture<Secure
         (string, string) cookie = await LogInAsync();
         DateTimeOffset ends = (await ReadAsync(cluster.First.Client, cookie))["expires"]!.GetValue<DateTimeOffset>();
         string made = await cluster.First.Client.AskAsync(
-            HttpMethod.Post, "/api/v1/login/link", headers: [cookie, ("X-Graft", "1")]);
+            HttpMethod.Post,
+            "/api/v1/login/link",
+            headers: [cookie, ("X-Graft", "1")]
+        );
         string link = (string)JsonNode.Parse(made[4..])!["link"]!;
 
         string taken = await cluster.First.Client.AskAsync(
-            HttpMethod.Post, "/api/v1/login", $$"""{"link":"{{link}}"}""", headers: ("X-Graft", "1"));
+            HttpMethod.Post,
+            "/api/v1/login",
+            $$"""{"link":"{{link}}"}""",
+            headers: ("X-Graft", "1")
+        );
 
         DateTimeOffset next = JsonNode.Parse(taken[4..])!["expires"]!.GetValue<DateTimeOffset>();
         Assert.InRange(next, ends - TimeSpan.FromMinutes(1), ends);
@@ -147,15 +158,24 @@ public sealed class PageLoginTests(SecuredServer cluster) : IClassFixture<Secure
     [InlineData("POST", "/db/query?level=none", "", "", 403)]
     [InlineData("POST", "/db/query?level=none", "console", "cross-site", 403)]
     public async Task A_cookie_authorizes_no_page_of_another_server(
-        string method, string path, string console, string site, int status)
+        string method,
+        string path,
+        string console,
+        string site,
+        int status
+    )
     {
         List<(string, string)> headers = [await LogInAsync()];
         headers.AddRange(console.Length > 0 ? [("X-Graft", console)] : []);
         headers.AddRange(site.Length > 0 ? [("Sec-Fetch-Site", site)] : []);
 
         string? body = method == "POST" ? """["SELECT 1"]""" : null;
-        using HttpResponseMessage answer =
-            await Client.SendAsync(new HttpMethod(method), path, body, headers: [.. headers]);
+        using HttpResponseMessage answer = await Client.SendAsync(
+            new HttpMethod(method),
+            path,
+            body,
+            headers: [.. headers]
+        );
 
         Assert.Equal(status, (int)answer.StatusCode);
     }
@@ -190,8 +210,9 @@ public sealed class PageLoginTests(SecuredServer cluster) : IClassFixture<Secure
     [Fact]
     public async Task A_read_only_console_rejects_all_writes()
     {
-        await using TestServer server = await TestServer.StartAsync(
-            static options => options.ConsoleMode = ConsoleMode.ReadOnly);
+        await using TestServer server = await TestServer.StartAsync(static options =>
+            options.ConsoleMode = ConsoleMode.ReadOnly
+        );
 
         Task<string> AskAsync(string path, params (string, string)[] headers) =>
             server.Client.AskAsync(HttpMethod.Post, path, """["INSERT a"]""", headers: headers);

@@ -13,7 +13,11 @@ internal sealed class PausedClock : TimeProvider
         bool isWait = dueTime != Timeout.InfiniteTimeSpan;
         bool isFirst = isWait && _first is null;
         ITimer timer = System.CreateTimer(
-            callback, state, isWait && !isFirst ? TimeSpan.Zero : Timeout.InfiniteTimeSpan, period);
+            callback,
+            state,
+            isWait && !isFirst ? TimeSpan.Zero : Timeout.InfiniteTimeSpan,
+            period
+        );
         if (isFirst)
         {
             _first = timer;

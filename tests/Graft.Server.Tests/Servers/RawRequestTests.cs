@@ -22,7 +22,10 @@ public sealed class RawRequestTests
 
         foreach (string path in (string[])["/db/execute", "/db/load", "/boot", "/api/v1/members"])
         {
-            string answer = await AskAsync(server, $"POST {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n{size}\r\n");
+            string answer = await AskAsync(
+                server,
+                $"POST {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n{size}\r\n"
+            );
 
             Assert.Matches("^HTTP/1.1 400 Bad Request\r\n(.+\r\n)+\r\n.*chunk.*\n$", answer);
         }
@@ -35,7 +38,10 @@ public sealed class RawRequestTests
     {
         await using TestServer server = await TestServer.StartAsync();
 
-        string answer = await AskAsync(server, "POST /db/execute HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Encoding: gzip\r\nContent-Length: 4\r\n\r\n\u001f\u008b\u0008\u0000");
+        string answer = await AskAsync(
+            server,
+            "POST /db/execute HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Encoding: gzip\r\nContent-Length: 4\r\n\r\n\u001f\u008b\u0008\u0000"
+        );
 
         Assert.StartsWith("HTTP/1.1 415 ", answer, StringComparison.Ordinal);
         Assert.Contains("the body is compressed (gzip)", answer, StringComparison.Ordinal);
@@ -52,7 +58,8 @@ public sealed class RawRequestTests
         string answer = await AskAsync(
             server,
             $"POST /db/execute HTTP/1.1\r\nHost: localhost\r\nContent-Length: {body.Length}\r\n\r\n{body}",
-            end: "]}");
+            end: "]}"
+        );
 
         Assert.StartsWith($"HTTP/1.1 {status}\r\n", answer, StringComparison.Ordinal);
         Assert.Equal(ends, answer.Contains("\r\nConnection: close\r\n", StringComparison.Ordinal));
@@ -63,7 +70,11 @@ public sealed class RawRequestTests
     {
         await using TestServer server = await TestServer.StartAsync();
 
-        string answer = await AskAsync(server, "POST /db/load HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: 300000000\r\n\r\nCREATE TABLE t(a); INSERT INTO t VALUES (1);", end: "graft restore does both\n");
+        string answer = await AskAsync(
+            server,
+            "POST /db/load HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: 300000000\r\n\r\nCREATE TABLE t(a); INSERT INTO t VALUES (1);",
+            end: "graft restore does both\n"
+        );
 
         Assert.Matches("^HTTP/1.1 413 (.+\r\n)+\r\nthe text has 300000000 bytes.*graft restore does both\n$", answer);
     }
@@ -96,8 +107,10 @@ public sealed class RawRequestTests
         byte[] buffer = new byte[4096];
         try
         {
-            while (!answer.ToString().EndsWith(end, StringComparison.Ordinal)
-                && await stream.ReadAsync(buffer, Over) is > 0 and int count)
+            while (
+                !answer.ToString().EndsWith(end, StringComparison.Ordinal)
+                && await stream.ReadAsync(buffer, Over) is > 0 and int count
+            )
             {
                 answer.Append(Encoding.Latin1.GetString(buffer, 0, count));
             }

@@ -18,7 +18,8 @@ public sealed class RequestContextTests
             new ServerOptions(),
             new MemoryBudget(1000),
             answers,
-            spent: null);
+            spent: null
+        );
         Assert.True(exchange.TryReserveResponse(100));
 
         exchange.Dispose();
@@ -39,7 +40,9 @@ public sealed class RequestContextTests
 
         Assert.True(limits.MinRequestBodyDataRate!.GracePeriod > RequestLimits.BodyPauseMax);
         var late = new Microsoft.AspNetCore.Http.BadHttpRequestException(
-            "See MinRequestBodyDataRate.", StatusCodes.Status408RequestTimeout);
+            "See MinRequestBodyDataRate.",
+            StatusCodes.Status408RequestTimeout
+        );
         Assert.Equal("the body has come too slowly, or has stopped coming", Failures.Text(late));
     }
 }

@@ -22,13 +22,19 @@ public sealed class RpcTests(SecuredServer cluster) : IClassFixture<SecuredServe
 
         await client.WriteAsync("""["CREATE TABLE word(text)"]"""u8.ToArray(), cancellation: Bound);
         WriteResult written = await client.WriteAsync(
-            """[["INSERT INTO word VALUES (?)", "raft"]]"""u8.ToArray(), cancellation: Bound);
+            """[["INSERT INTO word VALUES (?)", "raft"]]"""u8.ToArray(),
+            cancellation: Bound
+        );
         QueryResult read = await client.QueryAsync(
-            """["SELECT text FROM word"]"""u8.ToArray(), ReadConsistency.AtLeast(written.Index), cancellation: Bound);
+            """["SELECT text FROM word"]"""u8.ToArray(),
+            ReadConsistency.AtLeast(written.Index),
+            cancellation: Bound
+        );
 
         Assert.Equal(
             """{"results":[{"last_insert_id":1,"rows_affected":1}]}""",
-            Encoding.UTF8.GetString(written.Answer.Span).Trim());
+            Encoding.UTF8.GetString(written.Answer.Span).Trim()
+        );
         Assert.Contains("""[["raft"]]""", Encoding.UTF8.GetString(read.Answer.Span), StringComparison.Ordinal);
         Assert.True(read.Applied >= written.Index);
     }
@@ -41,10 +47,12 @@ public sealed class RpcTests(SecuredServer cluster) : IClassFixture<SecuredServe
         using GraftGrpcClient reader = ClientOf("reader");
         byte[] query = """["SELECT 1"]"""u8.ToArray();
 
-        RejectedException unknown = await Assert.ThrowsAsync<RejectedException>(
-            async () => await stranger.QueryAsync(query, cancellation: Bound));
-        RejectedException forbidden = await Assert.ThrowsAsync<RejectedException>(
-            async () => await reader.WriteAsync("""["CREATE TABLE no(a)"]"""u8.ToArray(), cancellation: Bound));
+        RejectedException unknown = await Assert.ThrowsAsync<RejectedException>(async () =>
+            await stranger.QueryAsync(query, cancellation: Bound)
+        );
+        RejectedException forbidden = await Assert.ThrowsAsync<RejectedException>(async () =>
+            await reader.WriteAsync("""["CREATE TABLE no(a)"]"""u8.ToArray(), cancellation: Bound)
+        );
         await reader.QueryAsync(query, cancellation: Bound);
 
         Assert.Equal((RejectReason.Unauthorized, RejectReason.Unauthorized), (unknown.Reason, forbidden.Reason));
@@ -60,7 +68,9 @@ public sealed class RpcTests(SecuredServer cluster) : IClassFixture<SecuredServe
 
         Assert.Equal(HealthCheckResponse.Types.ServingStatus.Serving, response.Status);
         using AsyncServerStreamingCall<HealthCheckResponse> watch = health.Watch(
-            new HealthCheckRequest(), cancellationToken: Bound);
+            new HealthCheckRequest(),
+            cancellationToken: Bound
+        );
         RpcException refused = await Assert.ThrowsAsync<RpcException>(() => watch.ResponseStream.MoveNext(Bound));
         Assert.Equal(StatusCode.Unauthenticated, refused.StatusCode);
     }
@@ -81,8 +91,9 @@ public sealed class RpcTests(SecuredServer cluster) : IClassFixture<SecuredServe
         {
             try
             {
-                return (await health.CheckAsync(
-                    new HealthCheckRequest { Service = service }, cancellationToken: Bound)).Status.ToString();
+                return (
+                    await health.CheckAsync(new HealthCheckRequest { Service = service }, cancellationToken: Bound)
+                ).Status.ToString();
             }
             catch (RpcException refused)
             {
@@ -97,8 +108,9 @@ public sealed class RpcTests(SecuredServer cluster) : IClassFixture<SecuredServe
         await cluster.SetAsync("writer", "read", "write");
         using GraftGrpcClient client = ClientOf("writer");
 
-        RejectedException refused = await Assert.ThrowsAsync<RejectedException>(
-            async () => await client.WriteAsync("no JSON"u8.ToArray(), cancellation: Bound));
+        RejectedException refused = await Assert.ThrowsAsync<RejectedException>(async () =>
+            await client.WriteAsync("no JSON"u8.ToArray(), cancellation: Bound)
+        );
 
         Assert.Equal(RejectReason.Malformed, refused.Reason);
         Assert.NotEmpty(refused.Message);
@@ -114,7 +126,9 @@ public sealed class RpcTests(SecuredServer cluster) : IClassFixture<SecuredServe
         // Consistency BOUNDED, with a max_age of one second.
         byte[] message = [0x0A, (byte)statements.Length, .. statements, 0x10, 3, 0x1A, 2, 0x08, 1];
         using var request = new HttpRequestMessage(
-            HttpMethod.Post, new Uri($"http://{server.Server.Address}/graft.v1.Group/Read"))
+            HttpMethod.Post,
+            new Uri($"http://{server.Server.Address}/graft.v1.Group/Read")
+        )
         {
             Version = new Version(2, 0),
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
@@ -132,18 +146,22 @@ public sealed class RpcTests(SecuredServer cluster) : IClassFixture<SecuredServe
     private GraftGrpcClient ClientOf(string user)
     {
         string login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{SecuredServer.Password}"));
-        return new GraftGrpcClient(new GraftGrpcClientOptions
-        {
-            Addresses = { Address },
-            ConfigureChannel = channel =>
-                channel.HttpHandler = new WithLogin(new AuthenticationHeaderValue("Basic", login)),
-        });
+        return new GraftGrpcClient(
+            new GraftGrpcClientOptions
+            {
+                Addresses = { Address },
+                ConfigureChannel = channel =>
+                    channel.HttpHandler = new WithLogin(new AuthenticationHeaderValue("Basic", login)),
+            }
+        );
     }
 
     private sealed class WithLogin(AuthenticationHeaderValue login) : DelegatingHandler(new SocketsHttpHandler())
     {
         protected override Task<HttpResponseMessage> SendAsync(
-            HttpRequestMessage request, CancellationToken cancellationToken)
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             request.Headers.Authorization = login;
             return base.SendAsync(request, cancellationToken);

@@ -47,7 +47,11 @@ internal sealed class ScriptedDatabase(GraftGroup group) : ISqlDatabase
 
     public int RequestBytesMax => group.CommandBytesMax;
 
-    public async ValueTask<SqlWritten> ExecuteAsync(SqlRequest request, WriteOptions options, CancellationToken cancellation)
+    public async ValueTask<SqlWritten> ExecuteAsync(
+        SqlRequest request,
+        WriteOptions options,
+        CancellationToken cancellation
+    )
     {
         Entered.TrySetResult();
         await Gate;
@@ -73,7 +77,8 @@ internal sealed class ScriptedDatabase(GraftGroup group) : ISqlDatabase
         Func<int> answerBytesMax,
         ReadConsistency consistency,
         TimeSpan timeout,
-        CancellationToken cancellation)
+        CancellationToken cancellation
+    )
     {
         ThrowNext();
         if (consistency.Kind != ReadConsistencyKind.Local)
@@ -92,19 +97,34 @@ internal sealed class ScriptedDatabase(GraftGroup group) : ISqlDatabase
     public ValueTask<AccountList> AccountsAsync(TimeSpan timeout, CancellationToken cancellation) =>
         throw new NotSupportedException("It's scripted.");
 
-    public async ValueTask<SqlStream> StreamAsync(SqlQuery query, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellation)
+    public async ValueTask<SqlStream> StreamAsync(
+        SqlQuery query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
         SqlRead read = await QueryAsync(query, () => query.AnswerBytesMax, consistency, timeout, cancellation);
         return new SqlStream(new[] { read.Answer }.ToAsyncEnumerable(), read.Applied);
     }
 
     public ValueTask<SqlWritten> LoadAsync(
-        CommandSender? sender, Stream source, TimeSpan lifetime, IProgress<long> progress,
-        CancellationToken cancellation) => throw new NotSupportedException("It's scripted.");
+        CommandSender? sender,
+        Stream source,
+        TimeSpan lifetime,
+        IProgress<long> progress,
+        CancellationToken cancellation
+    ) => throw new NotSupportedException("It's scripted.");
 
     public async ValueTask<SqlWritten> RunAsync(
-        CommandSender? sender, Stream sql, long stepBudget, TimeSpan lifetime, WriteOptions options,
-        IProgress<long> progress, CancellationToken cancellation)
+        CommandSender? sender,
+        Stream sql,
+        long stepBudget,
+        TimeSpan lifetime,
+        WriteOptions options,
+        IProgress<long> progress,
+        CancellationToken cancellation
+    )
     {
         progress.Report(1000);
         Entered.TrySetResult();
@@ -113,9 +133,11 @@ internal sealed class ScriptedDatabase(GraftGroup group) : ISqlDatabase
         return new SqlWritten(new SqlAnswer([new SqlChange(0, 1, 1)], 0, null), default);
     }
 
-    public ValueTask BackupAsync(Stream target, bool vacuum, CancellationToken cancellation) => throw new NotSupportedException("It's scripted.");
+    public ValueTask BackupAsync(Stream target, bool vacuum, CancellationToken cancellation) =>
+        throw new NotSupportedException("It's scripted.");
 
-    public ValueTask DumpAsync(Stream target, IReadOnlyCollection<string> tables, CancellationToken cancellation) => throw new NotSupportedException("It's scripted.");
+    public ValueTask DumpAsync(Stream target, IReadOnlyCollection<string> tables, CancellationToken cancellation) =>
+        throw new NotSupportedException("It's scripted.");
 
     private SqlAnswer Answer(IReadOnlyList<SqlStatement> statements, bool isAllOrNothing, bool isWriting)
     {
@@ -125,12 +147,25 @@ internal sealed class ScriptedDatabase(GraftGroup group) : ISqlDatabase
             string sql = statements[item].Sql;
             SqlResult result = sql switch
             {
-                _ when sql.StartsWith("SELECT", StringComparison.Ordinal) =>
-                    new SqlRows(item, [new SqlColumn(sql[6..].Trim(), "INTEGER", "")], new[] { SqlValue.FromInteger(1) }, 0, 0),
-                _ when !isWriting && (sql.StartsWith("INSERT", StringComparison.Ordinal) || (Refuses is { } word && sql.StartsWith(word, StringComparison.Ordinal))) => new SqlFailure(item, ReadOnly, "attempt to write a readonly database"),
+                _ when sql.StartsWith("SELECT", StringComparison.Ordinal) => new SqlRows(
+                    item,
+                    [new SqlColumn(sql[6..].Trim(), "INTEGER", "")],
+                    new[] { SqlValue.FromInteger(1) },
+                    0,
+                    0
+                ),
+                _ when !isWriting
+                        && (
+                            sql.StartsWith("INSERT", StringComparison.Ordinal)
+                            || (Refuses is { } word && sql.StartsWith(word, StringComparison.Ordinal))
+                        ) => new SqlFailure(item, ReadOnly, "attempt to write a readonly database"),
                 _ when sql.StartsWith("INSERT", StringComparison.Ordinal) => new SqlChange(item, 1, item + 1),
                 _ when sql.StartsWith("CREATE", StringComparison.Ordinal) => new SqlChange(item, 0, 0),
-                _ when sql.StartsWith("POISON", StringComparison.Ordinal) && statements.Count == 1 => new SqlFailure(item, Constraint, "poison"),
+                _ when sql.StartsWith("POISON", StringComparison.Ordinal) && statements.Count == 1 => new SqlFailure(
+                    item,
+                    Constraint,
+                    "poison"
+                ),
                 _ when sql.StartsWith("POISON", StringComparison.Ordinal) => null!,
                 _ => new SqlFailure(item, 1, $"near \"{sql}\": syntax error"),
             };

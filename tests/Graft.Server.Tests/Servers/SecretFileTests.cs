@@ -51,7 +51,10 @@ public sealed class SecretFileTests : IDisposable
     {
         string message = Assert.Throws<ArgumentException>(() => Open("short")).Message;
 
-        Assert.Equal($"The secret in {_path} can't be used: a secret has at least 32 characters, drawn at random; this one has 5.", message);
+        Assert.Equal(
+            $"The secret in {_path} can't be used: a secret has at least 32 characters, drawn at random; this one has 5.",
+            message
+        );
     }
 
     [Fact]

@@ -20,7 +20,8 @@ public sealed class SecuredServer : IAsyncLifetime
     private readonly string _directory = Directory.CreateTempSubdirectory("graft-secret-").FullName;
     private readonly List<SqliteServer> _servers = [];
 
-    internal string Secret { get; } = Convert.ToHexString(System.Security.Cryptography.RandomNumberGenerator.GetBytes(32));
+    internal string Secret { get; } =
+        Convert.ToHexString(System.Security.Cryptography.RandomNumberGenerator.GetBytes(32));
 
     internal string SecretFile => Path.Combine(_directory, "secret");
 
@@ -30,7 +31,11 @@ public sealed class SecuredServer : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        await File.WriteAllTextAsync(SecretFile, $"# the secret of a test\n{Secret}\n", TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(
+            SecretFile,
+            $"# the secret of a test\n{Secret}\n",
+            TestContext.Current.CancellationToken
+        );
         await AddServerAsync();
     }
 
@@ -59,13 +64,23 @@ public sealed class SecuredServer : IAsyncLifetime
     }
 
     /// <summary>Creates an account, or changes its permissions.</summary>
-    internal Task SetAsync(string name, params string[] permissions) => ChangeAsync(list => new AccountChange.Put(
-        list.Revision, name, permissions.Aggregate(AccountRights.None, static (so, permission) => so.Change(permission, isGranted: true)!), Hashed));
+    internal Task SetAsync(string name, params string[] permissions) =>
+        ChangeAsync(list => new AccountChange.Put(
+            list.Revision,
+            name,
+            permissions.Aggregate(AccountRights.None, static (so, permission) =>
+                so.Change(permission, isGranted: true)!
+            ),
+            Hashed
+        ));
 
     internal async Task<string> AddTokenAsync(string user, DateTimeOffset? expires = null)
     {
         (string text, string id, Verifier verifier) = Credential.NewToken();
-        await ChangeAsync(list => new AccountChange.AddToken(list.Revision, new AccountToken(id, user, "", expires, verifier)));
+        await ChangeAsync(list => new AccountChange.AddToken(
+            list.Revision,
+            new AccountToken(id, user, "", expires, verifier)
+        ));
         return text;
     }
 
@@ -74,11 +89,17 @@ public sealed class SecuredServer : IAsyncLifetime
     {
         GraftGroup group = First.Server.Node.Group();
         AccountList list = First.Server.Database.Machine.Accounts;
-        WriteResult written = await group.WriteAsync(SqlWire.Encode(change(list)), default, TestContext.Current.CancellationToken);
+        WriteResult written = await group.WriteAsync(
+            SqlWire.Encode(change(list)),
+            default,
+            TestContext.Current.CancellationToken
+        );
         Assert.Null(SqlWire.DecodeAnswer(written.Answer).Refusal);
         foreach (SqliteServer server in _servers)
         {
-            await server.Server.Node.Group().WaitAsync(ReadConsistency.AtLeast(written.Index), default, TestContext.Current.CancellationToken);
+            await server
+                .Server.Node.Group()
+                .WaitAsync(ReadConsistency.AtLeast(written.Index), default, TestContext.Current.CancellationToken);
         }
     }
 

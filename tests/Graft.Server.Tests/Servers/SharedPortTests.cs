@@ -22,23 +22,37 @@ public sealed class SharedPortTests
 
         foreach (TestServer server in (TestServer[])[a, b, c])
         {
-            using HttpResponseMessage written = await server.Client.SendAsync(HttpMethod.Post, "/db/execute", """["INSERT a"]""");
+            using HttpResponseMessage written = await server.Client.SendAsync(
+                HttpMethod.Post,
+                "/db/execute",
+                """["INSERT a"]"""
+            );
             Assert.Equal(HttpStatusCode.OK, written.StatusCode);
             string index = HttpCaller.Header(written, "X-Graft-Index")!;
             foreach (TestServer reader in (TestServer[])[a, b, c])
             {
                 string level = reader == server ? "level=linearizable" : $"min_index={index}";
-                Assert.StartsWith("200 ", await reader.Client.GetAsync($"/db/query?q=SELECT+x&{level}"), StringComparison.Ordinal);
-                Assert.True(reader.Server.Node.Group().Applied.Value >= ulong.Parse(index, CultureInfo.InvariantCulture));
+                Assert.StartsWith(
+                    "200 ",
+                    await reader.Client.GetAsync($"/db/query?q=SELECT+x&{level}"),
+                    StringComparison.Ordinal
+                );
+                Assert.True(
+                    reader.Server.Node.Group().Applied.Value >= ulong.Parse(index, CultureInfo.InvariantCulture)
+                );
             }
         }
 
-        Assert.All([a, b, c], static server => Assert.Equal(["INSERT a", "INSERT a", "INSERT a"], server.Machine.Applied));
+        Assert.All([a, b, c], static server =>
+            Assert.Equal(["INSERT a", "INSERT a", "INSERT a"], server.Machine.Applied)
+        );
         foreach (TestServer server in (TestServer[])[a, b, c])
         {
             string nodes = await server.Client.GetAsync("/nodes?ver=2");
             Assert.Equal(3, nodes.Split("\"reachable\":true").Length - 1);
-            Assert.All([a, b, c], member => Assert.Contains($"\"addr\":\"{member.Server.Address}\"", nodes, StringComparison.Ordinal));
+            Assert.All([a, b, c], member =>
+                Assert.Contains($"\"addr\":\"{member.Server.Address}\"", nodes, StringComparison.Ordinal)
+            );
         }
     }
 
@@ -49,23 +63,40 @@ public sealed class SharedPortTests
         await using TestServer b = await StartAsync(a);
         (TestServer leader, TestServer follower) = a.Server.Node.Group().IsLeader ? (a, b) : (b, a);
 
-        foreach ((HttpMethod method, string path, string? body) in new[]
-        {
-            (HttpMethod.Post, "/db/execute?redirect&timings", """["INSERT a"]"""),
-            (HttpMethod.Get, "/db/query?q=SELECT%20x&redirect&level=strong", null),
-            (HttpMethod.Post, "/db/request?redirect", """["INSERT a"]"""),
-        })
+        foreach (
+            (HttpMethod method, string path, string? body) in new[]
+            {
+                (HttpMethod.Post, "/db/execute?redirect&timings", """["INSERT a"]"""),
+                (HttpMethod.Get, "/db/query?q=SELECT%20x&redirect&level=strong", null),
+                (HttpMethod.Post, "/db/request?redirect", """["INSERT a"]"""),
+            }
+        )
         {
             using HttpResponseMessage moved = await follower.Client.SendAsync(method, path, body);
-            Assert.Equal((HttpStatusCode.MovedPermanently, $"http://{leader.Server.Address}{path}"), (moved.StatusCode, moved.Headers.Location?.OriginalString));
+            Assert.Equal(
+                (HttpStatusCode.MovedPermanently, $"http://{leader.Server.Address}{path}"),
+                (moved.StatusCode, moved.Headers.Location?.OriginalString)
+            );
         }
 
         Assert.Empty(leader.Machine.Applied);
-        Assert.StartsWith("200 ", await follower.Client.GetAsync("/db/query?q=SELECT+x&redirect&level=none"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 ",
+            await follower.Client.GetAsync("/db/query?q=SELECT+x&redirect&level=none"),
+            StringComparison.Ordinal
+        );
 
         // The queue is local to each node, so there is no redirect.
-        Assert.StartsWith("200 ", await follower.Client.PostAsync("/db/execute?queue&wait&redirect", "[]"), StringComparison.Ordinal);
-        Assert.StartsWith("200 ", await follower.Client.PostAsync("/db/execute", """["INSERT a"]"""), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 ",
+            await follower.Client.PostAsync("/db/execute?queue&wait&redirect", "[]"),
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            "200 ",
+            await follower.Client.PostAsync("/db/execute", """["INSERT a"]"""),
+            StringComparison.Ordinal
+        );
         Assert.Equal(["INSERT a"], leader.Machine.Applied);
     }
 
@@ -79,7 +110,11 @@ public sealed class SharedPortTests
         string answer = await follower.Client.PostAsync("/leader?wait", $$"""{"id":"{{follower.Server.Node.Id}}"}""");
 
         Assert.Equal("200", answer);
-        Assert.Contains($"\"id\":\"{follower.Server.Node.Id}\"", await follower.Client.GetAsync("/leader"), StringComparison.Ordinal);
+        Assert.Contains(
+            $"\"id\":\"{follower.Server.Node.Id}\"",
+            await follower.Client.GetAsync("/leader"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -104,8 +139,16 @@ public sealed class SharedPortTests
         Assert.Equal("200 ok", await stays.Client.GetAsync("/livez"));
         Assert.Equal("503 [+]node ok\n[+]leader does not exist", await stays.Client.GetAsync("/readyz"));
         Assert.Equal("503 leader not found", await stays.Client.GetAsync("/leader"));
-        Assert.StartsWith("200 {\"results\":[{\"columns\"", await stays.Client.GetAsync("/db/query?q=SELECT+x&level=none"), StringComparison.Ordinal);
-        Assert.StartsWith("503 leader not found: ", await stays.Client.PostAsync("/db/execute?timeout=20ms", """["INSERT a"]"""), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 {\"results\":[{\"columns\"",
+            await stays.Client.GetAsync("/db/query?q=SELECT+x&level=none"),
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            "503 leader not found: ",
+            await stays.Client.PostAsync("/db/execute?timeout=20ms", """["INSERT a"]"""),
+            StringComparison.Ordinal
+        );
         Assert.Equal("503 leader not found", await stays.Client.PostAsync("/db/execute?redirect", """["INSERT a"]"""));
         Assert.Equal("503 leader not found", await stays.Client.PostAsync("/db/execute?queue", """["INSERT a"]"""));
         await stays.DisposeAsync();
@@ -118,7 +161,11 @@ public sealed class SharedPortTests
         await using TestServer a = await StartAsync(null, certificates, "node-a");
         await using TestServer b = await StartAsync(a, certificates, "node-b");
 
-        Assert.StartsWith("200 {\"results\"", await b.Client.PostAsync("/db/execute", """["INSERT a"]"""), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 {\"results\"",
+            await b.Client.PostAsync("/db/execute", """["INSERT a"]"""),
+            StringComparison.Ordinal
+        );
         Assert.Equal(["INSERT a"], a.Machine.Applied);
         Assert.Contains($"https://{a.Server.Address}", await b.Client.GetAsync("/nodes"), StringComparison.Ordinal);
     }
@@ -129,9 +176,16 @@ public sealed class SharedPortTests
     {
         using var certificates = new Certificates();
         await using TestServer a = await StartAsync(null, certificates, "node-a");
-        using var client = new HttpClient(new SocketsHttpHandler { SslOptions = Trusting(certificates, "node-a") }) { DefaultRequestVersion = HttpVersion.Version20, DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact };
+        using var client = new HttpClient(new SocketsHttpHandler { SslOptions = Trusting(certificates, "node-a") })
+        {
+            DefaultRequestVersion = HttpVersion.Version20,
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
 
-        using HttpResponseMessage answer = await client.GetAsync(new Uri($"https://{a.Server.Address}/db/query?q=SELECT+{new string('x', 60_000)}"), Over);
+        using HttpResponseMessage answer = await client.GetAsync(
+            new Uri($"https://{a.Server.Address}/db/query?q=SELECT+{new string('x', 60_000)}"),
+            Over
+        );
 
         Assert.Equal((HttpStatusCode.OK, HttpVersion.Version20), (answer.StatusCode, answer.Version));
     }
@@ -148,15 +202,24 @@ public sealed class SharedPortTests
                 TestServer.BeCalm(options);
             },
             plain,
-            new SocketsHttpHandler { SslOptions = Trusting(certificates, null) });
+            new SocketsHttpHandler { SslOptions = Trusting(certificates, null) }
+        );
         using var browser = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false });
 
-        Assert.StartsWith("200 {\"results\"", await both.Client.PostAsync("/db/execute", """["INSERT a"]"""), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 {\"results\"",
+            await both.Client.PostAsync("/db/execute", """["INSERT a"]"""),
+            StringComparison.Ordinal
+        );
         string nodes = await browser.GetStringAsync(new Uri($"http://{both.Server.Address}/nodes"), Over);
 
         Assert.Equal(["INSERT a"], plain.Machine.Applied);
         Assert.Contains($"http://{both.Server.Address}", nodes, StringComparison.Ordinal);
-        Assert.Contains($"https://{both.Server.Address}", await both.Client.GetAsync("/nodes"), StringComparison.Ordinal);
+        Assert.Contains(
+            $"https://{both.Server.Address}",
+            await both.Client.GetAsync("/nodes"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -166,14 +229,17 @@ public sealed class SharedPortTests
         await using TestServer a = await StartAsync(null, certificates, "node-a");
         using var client = new HttpClient(new SocketsHttpHandler { SslOptions = Trusting(certificates, null) });
 
-        await Assert.ThrowsAsync<HttpRequestException>(() => client.GetAsync(new Uri($"https://{a.Server.Address}/livez"), Over));
+        await Assert.ThrowsAsync<HttpRequestException>(() =>
+            client.GetAsync(new Uri($"https://{a.Server.Address}/livez"), Over)
+        );
     }
 
     [Fact]
     public async Task A_certificate_that_cant_be_read_fails_the_start()
     {
-        IOException failed = await Assert.ThrowsAsync<IOException>(() => TestServer.StartAsync(static options =>
-            options.Tls = new TlsOptions { CertificatePath = "nowhere.pem" }));
+        IOException failed = await Assert.ThrowsAsync<IOException>(() =>
+            TestServer.StartAsync(static options => options.Tls = new TlsOptions { CertificatePath = "nowhere.pem" })
+        );
 
         Assert.Contains("nowhere.pem", failed.Message, StringComparison.Ordinal);
     }
@@ -195,7 +261,7 @@ public sealed class SharedPortTests
         {
             byte[] buffer = new byte[1024];
             client.Client.Shutdown(SocketShutdown.Send);
-            for (int count; (count = await stream.ReadAsync(buffer, Over)) > 0;)
+            for (int count; (count = await stream.ReadAsync(buffer, Over)) > 0; )
             {
                 answer.Append(Encoding.Latin1.GetString(buffer, 0, count));
             }
@@ -225,7 +291,11 @@ public sealed class SharedPortTests
         Assert.EndsWith("\r\n\r\nok\n", await reader.ReadToEndAsync(Over), StringComparison.Ordinal);
     }
 
-    private static Task<TestServer> StartAsync(TestServer? join = null, Certificates? certificates = null, string name = "")
+    private static Task<TestServer> StartAsync(
+        TestServer? join = null,
+        Certificates? certificates = null,
+        string name = ""
+    )
     {
         TlsOptions? tls = certificates?.For(name);
         return TestServer.StartAsync(
@@ -235,12 +305,17 @@ public sealed class SharedPortTests
                 TestServer.BeCalm(options);
             },
             join,
-            certificates is null ? null : new SocketsHttpHandler { SslOptions = Trusting(certificates, name) });
+            certificates is null ? null : new SocketsHttpHandler { SslOptions = Trusting(certificates, name) }
+        );
     }
 
     private static SslClientAuthenticationOptions Trusting(Certificates certificates, string? name)
     {
-        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
         policy.CustomTrustStore.ImportFromPemFile(certificates.AuthorityPath);
         return new SslClientAuthenticationOptions
         {

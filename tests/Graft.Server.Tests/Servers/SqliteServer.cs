@@ -23,7 +23,11 @@ internal sealed class SqliteServer : IAsyncDisposable
     /// <param name="join">The server to join, or null to bootstrap.</param>
     /// <param name="directory">A data directory that is kept after disposal, or null for a temporary one.</param>
     /// <param name="configure">Sets further options.</param>
-    internal static async Task<SqliteServer> StartAsync(SqliteServer? join = null, string? directory = null, Action<ServerOptions>? configure = null)
+    internal static async Task<SqliteServer> StartAsync(
+        SqliteServer? join = null,
+        string? directory = null,
+        Action<ServerOptions>? configure = null
+    )
     {
         bool isAlone = join is null;
         string data = directory ?? Directory.CreateTempSubdirectory("graft-server-").FullName;
@@ -47,7 +51,11 @@ internal sealed class SqliteServer : IAsyncDisposable
         }
 
         configure?.Invoke(options);
-        return new SqliteServer(await GraftServer.StartAsync(options, TestContext.Current.CancellationToken), data, directory is null);
+        return new SqliteServer(
+            await GraftServer.StartAsync(options, TestContext.Current.CancellationToken),
+            data,
+            directory is null
+        );
     }
 
     public async ValueTask DisposeAsync()

@@ -32,15 +32,28 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
     /// <summary>The queries that SQLAlchemy, Django, Rails and others use to list tables.</summary>
     [Theory]
-    [InlineData("SELECT name FROM sqlite_master WHERE type='table' AND name NOT LIKE 'sqlite~_%' ESCAPE '~' ORDER BY name", "[[\"t\"]]")]
-    [InlineData("SELECT m.name AS table_name, type FROM \\\"main\\\".sqlite_schema m WHERE type IN ('table','view') AND NOT name='sqlite_sequence'", "[[\"t\",\"table\"]]")]
+    [InlineData(
+        "SELECT name FROM sqlite_master WHERE type='table' AND name NOT LIKE 'sqlite~_%' ESCAPE '~' ORDER BY name",
+        "[[\"t\"]]"
+    )]
+    [InlineData(
+        "SELECT m.name AS table_name, type FROM \\\"main\\\".sqlite_schema m WHERE type IN ('table','view') AND NOT name='sqlite_sequence'",
+        "[[\"t\",\"table\"]]"
+    )]
     [InlineData("SELECT sql FROM (SELECT * FROM sqlite_master) WHERE type='table'", "[[\"CREATE TABLE t(a)\"]]")]
-    [InlineData("SELECT name FROM pragma_table_list WHERE schema='main' AND name NOT LIKE 'sqlite~_%' ESCAPE '~'", "[[\"t\"]]")]
+    [InlineData(
+        "SELECT name FROM pragma_table_list WHERE schema='main' AND name NOT LIKE 'sqlite~_%' ESCAPE '~'",
+        "[[\"t\"]]"
+    )]
     public async Task Only_the_clients_own_tables_are_listed(string sql, string rows)
     {
         await Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
 
-        Assert.EndsWith($"\"values\":{rows}}}]}}", await Client.PostAsync("/db/query", $"[\"{sql}\"]"), StringComparison.Ordinal);
+        Assert.EndsWith(
+            $"\"values\":{rows}}}]}}",
+            await Client.PostAsync("/db/query", $"[\"{sql}\"]"),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -48,8 +61,16 @@ public sealed class SqliteServerTests : IAsyncLifetime
     [InlineData("secure_delete", "0")]
     public async Task A_setting_of_SQLite_can_be_read_and_not_set(string pragma, string value)
     {
-        Assert.EndsWith($"[[{value}]]}}]}}", await Client.PostAsync("/db/query", $"[\"PRAGMA {pragma}\"]"), StringComparison.Ordinal);
-        Assert.Contains($"PRAGMA {pragma} isn't allowed here", await Client.PostAsync("/db/query", $"[\"PRAGMA {pragma}=1\"]"), StringComparison.Ordinal);
+        Assert.EndsWith(
+            $"[[{value}]]}}]}}",
+            await Client.PostAsync("/db/query", $"[\"PRAGMA {pragma}\"]"),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            $"PRAGMA {pragma} isn't allowed here",
+            await Client.PostAsync("/db/query", $"[\"PRAGMA {pragma}=1\"]"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -59,26 +80,43 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
         Assert.Equal(
             """200 {"results":[{"last_insert_id":2,"rows_affected":2}]}""",
-            await Client.AskAsync(HttpMethod.Post, "/db/load", Dump, "text/plain"));
+            await Client.AskAsync(HttpMethod.Post, "/db/load", Dump, "text/plain")
+        );
     }
 
     [Fact]
     public async Task Tables_are_made_filled_and_read()
     {
-        Assert.Equal("""200 {"results":[{}]}""", await Client.PostAsync("/db/execute", """["CREATE TABLE foo (id INTEGER NOT NULL PRIMARY KEY, name TEXT, age INTEGER)"]"""));
+        Assert.Equal(
+            """200 {"results":[{}]}""",
+            await Client.PostAsync(
+                "/db/execute",
+                """["CREATE TABLE foo (id INTEGER NOT NULL PRIMARY KEY, name TEXT, age INTEGER)"]"""
+            )
+        );
         Assert.Equal(
             """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"last_insert_id":2,"rows_affected":1}]}""",
-            await Client.PostAsync("/db/execute", """[["INSERT INTO foo(name, age) VALUES(?, ?)","fiona",20],["INSERT INTO foo(name, age) VALUES(:name, $age)",{"name":"sinead","age":25}]]"""));
+            await Client.PostAsync(
+                "/db/execute",
+                """[["INSERT INTO foo(name, age) VALUES(?, ?)","fiona",20],["INSERT INTO foo(name, age) VALUES(:name, $age)",{"name":"sinead","age":25}]]"""
+            )
+        );
         Assert.Equal(
             """200 {"results":[{"columns":["id","name","age"],"types":["integer","text","integer"],"values":[[1,"fiona",20],[2,"sinead",25]]}]}""",
-            await Client.GetAsync("/db/query?q=SELECT%20*%20FROM%20foo"));
+            await Client.GetAsync("/db/query?q=SELECT%20*%20FROM%20foo")
+        );
         Assert.Equal(
             """200 {"results":[{"types":{"age":"integer","id":"integer"},"rows":[{"age":20,"id":1}]}]}""",
-            await Client.PostAsync("/db/query?associative", """[["SELECT id, age FROM foo WHERE name=?","fiona"]]"""));
+            await Client.PostAsync("/db/query?associative", """[["SELECT id, age FROM foo WHERE name=?","fiona"]]""")
+        );
         Assert.Equal(
             """200 {"results":[{"columns":["id"],"types":["integer"],"values":[[3]]}]}""",
-            await Client.PostAsync("/db/execute", """["INSERT INTO foo(name) VALUES('x') RETURNING id"]"""));
-        Assert.Equal("""200 {"results":[{"columns":["foo.id"],"types":["integer"]}]}""", await Client.GetAsync("/db/query?qualify_columns&q=SELECT+id+FROM+foo+f+WHERE+id>9"));
+            await Client.PostAsync("/db/execute", """["INSERT INTO foo(name) VALUES('x') RETURNING id"]""")
+        );
+        Assert.Equal(
+            """200 {"results":[{"columns":["foo.id"],"types":["integer"]}]}""",
+            await Client.GetAsync("/db/query?qualify_columns&q=SELECT+id+FROM+foo+f+WHERE+id>9")
+        );
     }
 
     [Theory]
@@ -93,23 +131,32 @@ public sealed class SqliteServerTests : IAsyncLifetime
         Assert.Equal(
             """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"error":"the number of rows is 1, and 2 was """
                 + """expected. Nothing of the request has taken effect","expected_rows":2,"actual_rows":1}]}""",
-            await Client.PostAsync(path, Request));
+            await Client.PostAsync(path, Request)
+        );
         string rows = await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t");
         Assert.EndsWith("[[0]]}]}", rows, StringComparison.Ordinal);
         Assert.StartsWith(
             "400 a query can't expect",
             await Client.PostAsync("/db/query", """[["SELECT a FROM t",{"$expected_rows":2}]]"""),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Errors_are_SQLites_and_a_query_writes_nothing()
     {
-        Assert.Equal("""200 {"results":[{"error":"near \"nonsense\": syntax error"}]}""", await Client.PostAsync("/db/execute", """["nonsense"]"""));
-        Assert.Equal("""200 {"results":[{"error":"no such table: bar"}]}""", await Client.GetAsync("/db/query?q=SELECT+*+FROM+bar"));
+        Assert.Equal(
+            """200 {"results":[{"error":"near \"nonsense\": syntax error"}]}""",
+            await Client.PostAsync("/db/execute", """["nonsense"]""")
+        );
+        Assert.Equal(
+            """200 {"results":[{"error":"no such table: bar"}]}""",
+            await Client.GetAsync("/db/query?q=SELECT+*+FROM+bar")
+        );
         Assert.Equal(
             """200 {"results":[{"error":"attempt to change database via query operation"}]}""",
-            await Client.PostAsync("/db/query", """["CREATE TABLE foo(a)"]"""));
+            await Client.PostAsync("/db/query", """["CREATE TABLE foo(a)"]""")
+        );
         Assert.Equal("""200 {"results":[]}""", await Client.PostAsync("/db/execute", """[""]"""));
         Assert.Equal("""200 {"results":[{}]}""", await Client.PostAsync("/db/execute", """["-- nothing"]"""));
     }
@@ -119,10 +166,20 @@ public sealed class SqliteServerTests : IAsyncLifetime
     {
         await Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
 
-        string answer = await Client.PostAsync("/db/request?transaction", """["INSERT INTO t VALUES(1)","SELECT * FROM missing","INSERT INTO t VALUES(2)"]""");
+        string answer = await Client.PostAsync(
+            "/db/request?transaction",
+            """["INSERT INTO t VALUES(1)","SELECT * FROM missing","INSERT INTO t VALUES(2)"]"""
+        );
 
-        Assert.Equal("""200 {"results":[{"last_insert_id":1,"rows_affected":1},{"error":"no such table: missing"}]}""", answer);
-        Assert.EndsWith("""[[0]]}]}""", await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"), StringComparison.Ordinal);
+        Assert.Equal(
+            """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"error":"no such table: missing"}]}""",
+            answer
+        );
+        Assert.EndsWith(
+            """[[0]]}]}""",
+            await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"),
+            StringComparison.Ordinal
+        );
     }
 
     // Clients that store their schema version in user_version send all their statements to /db/request.
@@ -132,10 +189,22 @@ public sealed class SqliteServerTests : IAsyncLifetime
     [InlineData("SELECT 1; PRAGMA user_version = 6")]
     public async Task A_pragma_assignment_is_a_write_on_the_unified_endpoint(string sql)
     {
-        Assert.DoesNotContain("error", await Client.PostAsync("/db/request", $"""["{sql}"]"""), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "error",
+            await Client.PostAsync("/db/request", $"""["{sql}"]"""),
+            StringComparison.Ordinal
+        );
 
-        Assert.EndsWith("""[[6]]}]}""", await Client.PostAsync("/db/request", """["PRAGMA user_version"]"""), StringComparison.Ordinal);
-        Assert.Contains("attempt to change database via query operation", await Client.PostAsync("/db/query", $"""["{sql}"]"""), StringComparison.Ordinal);
+        Assert.EndsWith(
+            """[[6]]}]}""",
+            await Client.PostAsync("/db/request", """["PRAGMA user_version"]"""),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "attempt to change database via query operation",
+            await Client.PostAsync("/db/query", $"""["{sql}"]"""),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -145,35 +214,61 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
         Assert.Equal(
             """200 {"results":[{"last_insert_id":2,"rows_affected":1},{"last_insert_id":3,"rows_affected":1}]}""",
-            await Client.PostAsync("/db/execute", """["INSERT INTO t VALUES(random()); INSERT INTO t VALUES(2)","INSERT INTO t VALUES(3)"]"""));
-        Assert.EndsWith("""[[3]]}]}""", await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"), StringComparison.Ordinal);
+            await Client.PostAsync(
+                "/db/execute",
+                """["INSERT INTO t VALUES(random()); INSERT INTO t VALUES(2)","INSERT INTO t VALUES(3)"]"""
+            )
+        );
+        Assert.EndsWith(
+            """[[3]]}]}""",
+            await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Values_come_back_as_they_went_in()
     {
         await Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
-        const string Row = """9007199254740993,{"$real":"1.0"},{"$real":"-Infinity"},{"$blob":"AP8="},{"$text":"/wA="},"x'00'",null""";
-        await Client.PostAsync("/db/execute?typing=lossless", $"[[\"INSERT INTO t VALUES (?),(?),(?),(?),(?),(?),(?)\",{Row}]]");
+        const string Row =
+            """9007199254740993,{"$real":"1.0"},{"$real":"-Infinity"},{"$blob":"AP8="},{"$text":"/wA="},"x'00'",null""";
+        await Client.PostAsync(
+            "/db/execute?typing=lossless",
+            $"[[\"INSERT INTO t VALUES (?),(?),(?),(?),(?),(?),(?)\",{Row}]]"
+        );
 
         Assert.Equal(
             """200 {"results":[{"columns":["a"],"types":["integer"],"values":[[{"$integer":"9007199254740993"}],[{"$real":"1.0"}],[{"$real":"-Infinity"}],[{"$blob":"AP8="}],[{"$text":"/wA="}],["x'00'"],[null]]}]}""",
-            await Client.GetAsync("/db/query?typing=lossless&q=SELECT+a+FROM+t"));
+            await Client.GetAsync("/db/query?typing=lossless&q=SELECT+a+FROM+t")
+        );
         Assert.Equal(
             """200 {"results":[{"columns":["a"],"types":["integer"],"values":[[9007199254740993],[1],["-Infinity"],["AP8="],["\ufffd\u0000"],["x'00'"],[null]]}]}""",
-            await Client.GetAsync("/db/query?q=SELECT+a+FROM+t"));
+            await Client.GetAsync("/db/query?q=SELECT+a+FROM+t")
+        );
     }
 
     [Fact]
     public async Task A_dump_is_loaded_and_undone_whole_if_it_fails()
     {
-        const string Dump = "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE t(a);\nINSERT INTO t VALUES(1);\nINSERT INTO t VALUES(2);\nCOMMIT;\n";
+        const string Dump =
+            "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE t(a);\nINSERT INTO t VALUES(1);\nINSERT INTO t VALUES(2);\nCOMMIT;\n";
         string loaded = await Client.AskAsync(HttpMethod.Post, "/db/load", Dump, "text/plain");
-        string failed = await Client.AskAsync(HttpMethod.Post, "/db/load", "CREATE TABLE u(a); INSERT INTO missing VALUES(1);", "text/plain");
+        string failed = await Client.AskAsync(
+            HttpMethod.Post,
+            "/db/load",
+            "CREATE TABLE u(a); INSERT INTO missing VALUES(1);",
+            "text/plain"
+        );
 
         Assert.DoesNotContain("error", loaded, StringComparison.Ordinal);
         Assert.Equal("""400 {"results":[{"error":"no such table: missing"}]}""", failed);
-        Assert.EndsWith("""[["t"]]}]}""", await Client.GetAsync("/db/query?q=SELECT+name+FROM+sqlite_master+WHERE+type='table'+AND+name+NOT+LIKE+'\\_graft%25'+ESCAPE+'\\'"), StringComparison.Ordinal);
+        Assert.EndsWith(
+            """[["t"]]}]}""",
+            await Client.GetAsync(
+                "/db/query?q=SELECT+name+FROM+sqlite_master+WHERE+type='table'+AND+name+NOT+LIKE+'\\_graft%25'+ESCAPE+'\\'"
+            ),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -183,10 +278,21 @@ public sealed class SqliteServerTests : IAsyncLifetime
     {
         await Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
 
-        string answer = await Client.PostAsync(path, $"[{string.Join(',', Enumerable.Range(0, 50_000).Select(static i => $"[\"INSERT INTO t VALUES(?)\",{i}]"))}]");
+        string answer = await Client.PostAsync(
+            path,
+            $"[{string.Join(',', Enumerable.Range(0, 50_000).Select(static i => $"[\"INSERT INTO t VALUES(?)\",{i}]"))}]"
+        );
 
-        Assert.StartsWith("""200 {"results":[{"last_insert_id":1,"rows_affected":1},""", answer, StringComparison.Ordinal);
-        Assert.EndsWith("[[50000]]}]}", await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            """200 {"results":[{"last_insert_id":1,"rows_affected":1},""",
+            answer,
+            StringComparison.Ordinal
+        );
+        Assert.EndsWith(
+            "[[50000]]}]}",
+            await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>Rows such as photos and documents can exceed the maximum size of a log entry.</summary>
@@ -200,10 +306,21 @@ public sealed class SqliteServerTests : IAsyncLifetime
         await Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
         string sql = $"INSERT INTO t VALUES('{new string('x', 3_000_000)}')";
 
-        string answer = path == "/db/load" ? await Client.AskAsync(HttpMethod.Post, path, sql, "text/plain") : await Client.PostAsync(path, $"[\"{sql}\"]");
+        string answer =
+            path == "/db/load"
+                ? await Client.AskAsync(HttpMethod.Post, path, sql, "text/plain")
+                : await Client.PostAsync(path, $"[\"{sql}\"]");
 
-        Assert.StartsWith("""200 {"results":[{"last_insert_id":1,"rows_affected":1}]""", answer, StringComparison.Ordinal);
-        Assert.EndsWith("[[3000000]]}]}", await Client.GetAsync("/db/query?q=SELECT+length(a)+FROM+t"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            """200 {"results":[{"last_insert_id":1,"rows_affected":1}]""",
+            answer,
+            StringComparison.Ordinal
+        );
+        Assert.EndsWith(
+            "[[3000000]]}]}",
+            await Client.GetAsync("/db/query?q=SELECT+length(a)+FROM+t"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -211,9 +328,20 @@ public sealed class SqliteServerTests : IAsyncLifetime
     {
         await Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
 
-        Assert.DoesNotContain("error", await Client.PostAsync("/db/execute", $"[[\"INSERT INTO t VALUES(?)\",[{string.Join(',', Enumerable.Repeat('7', 3_000_000))}]]]"), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "error",
+            await Client.PostAsync(
+                "/db/execute",
+                $"[[\"INSERT INTO t VALUES(?)\",[{string.Join(',', Enumerable.Repeat('7', 3_000_000))}]]]"
+            ),
+            StringComparison.Ordinal
+        );
 
-        Assert.EndsWith("""[[3000000,"blob"]]}]}""", await Client.GetAsync("/db/query?q=SELECT+length(a),typeof(a)+FROM+t"), StringComparison.Ordinal);
+        Assert.EndsWith(
+            """[[3000000,"blob"]]}]}""",
+            await Client.GetAsync("/db/query?q=SELECT+length(a),typeof(a)+FROM+t"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -221,10 +349,21 @@ public sealed class SqliteServerTests : IAsyncLifetime
     {
         await using SqliteServer first = await SqliteServer.StartAsync(configure: TestServer.BeCalm);
         await using SqliteServer follower = await SqliteServer.StartAsync(first);
-        string[] rows = [.. Enumerable.Range(1, 30_000).Select(static i => $"INSERT INTO t VALUES({i},'{new string('x', 80)}',1);\n")];
-        string dump = $"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE u(a PRIMARY KEY);\nCREATE TABLE t(a, b, c REFERENCES u);\n{string.Concat(rows)}INSERT INTO u VALUES(1);\nCOMMIT;\n";
+        string[] rows =
+        [
+            .. Enumerable
+                .Range(1, 30_000)
+                .Select(static i => $"INSERT INTO t VALUES({i},'{new string('x', 80)}',1);\n"),
+        ];
+        string dump =
+            $"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE u(a PRIMARY KEY);\nCREATE TABLE t(a, b, c REFERENCES u);\n{string.Concat(rows)}INSERT INTO u VALUES(1);\nCOMMIT;\n";
 
-        string broken = await follower.Client.AskAsync(HttpMethod.Post, "/db/load", $"{dump}INSERT INTO missing VALUES(1);", "text/plain");
+        string broken = await follower.Client.AskAsync(
+            HttpMethod.Post,
+            "/db/load",
+            $"{dump}INSERT INTO missing VALUES(1);",
+            "text/plain"
+        );
         Assert.Equal("""400 {"results":[{"error":"no such table: missing"}]}""", broken);
         string loaded = await follower.Client.AskAsync(HttpMethod.Post, "/db/load", dump, "text/plain");
         Assert.StartsWith("""200 {"results":[{""", loaded, StringComparison.Ordinal);
@@ -232,11 +371,22 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
         foreach (SqliteServer server in (SqliteServer[])[first, follower])
         {
-            Assert.EndsWith("[[30000,450015000]]}]}", await server.Client.GetAsync("/db/query?q=SELECT+count(*),sum(t.a)+FROM+t+JOIN+u+ON+c=u.a"), StringComparison.Ordinal);
+            Assert.EndsWith(
+                "[[30000,450015000]]}]}",
+                await server.Client.GetAsync("/db/query?q=SELECT+count(*),sum(t.a)+FROM+t+JOIN+u+ON+c=u.a"),
+                StringComparison.Ordinal
+            );
         }
 
-        Assert.Equal("""200 {"under_way":false,"size":0,"replicated":0}""", await follower.Client.GetAsync("/api/v1/load"));
-        Assert.StartsWith("400 line 30,007 isn't UTF-8, and its letters depend on the code page: ", await follower.Client.SendBytesAsync("/db/load", [.. System.Text.Encoding.UTF8.GetBytes(dump), 0xC3, 0xEE]), StringComparison.Ordinal);
+        Assert.Equal(
+            """200 {"under_way":false,"size":0,"replicated":0}""",
+            await follower.Client.GetAsync("/api/v1/load")
+        );
+        Assert.StartsWith(
+            "400 line 30,007 isn't UTF-8, and its letters depend on the code page: ",
+            await follower.Client.SendBytesAsync("/db/load", [.. System.Text.Encoding.UTF8.GetBytes(dump), 0xC3, 0xEE]),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>Covers a short body, and one that is large enough to be spooled to a file.</summary>
@@ -245,11 +395,20 @@ public sealed class SqliteServerTests : IAsyncLifetime
     [InlineData(600_000)]
     public async Task SQL_with_a_BOM_and_trailing_zero_bytes_is_loaded(int blanks)
     {
-        string text = $"\uFEFFPRAGMA foreign_keys=OFF;\nCREATE TABLE t(a);{new string(' ', blanks)}INSERT INTO t VALUES('größer');\n{new string('\0', 70_000)}";
+        string text =
+            $"\uFEFFPRAGMA foreign_keys=OFF;\nCREATE TABLE t(a);{new string(' ', blanks)}INSERT INTO t VALUES('größer');\n{new string('\0', 70_000)}";
 
-        Assert.StartsWith("""200 {"results":[{""", await Client.AskAsync(HttpMethod.Post, "/db/load", text, "text/plain"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            """200 {"results":[{""",
+            await Client.AskAsync(HttpMethod.Post, "/db/load", text, "text/plain"),
+            StringComparison.Ordinal
+        );
 
-        Assert.EndsWith("""[["größer"]]}]}""", await Client.GetAsync("/db/query?q=SELECT+a+FROM+t"), StringComparison.Ordinal);
+        Assert.EndsWith(
+            """[["größer"]]}]}""",
+            await Client.GetAsync("/db/query?q=SELECT+a+FROM+t"),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -259,7 +418,10 @@ public sealed class SqliteServerTests : IAsyncLifetime
     [InlineData("/db/backup?compress", "/boot")]
     public async Task A_backup_of_one_cluster_is_loaded_into_another(string backup, string load)
     {
-        await Client.PostAsync("/db/execute", """["CREATE TABLE t(a PRIMARY KEY, b)","CREATE INDEX i ON t(b)","INSERT INTO t VALUES('x', randomblob(100000))"]""");
+        await Client.PostAsync(
+            "/db/execute",
+            """["CREATE TABLE t(a PRIMARY KEY, b)","CREATE INDEX i ON t(b)","INSERT INTO t VALUES('x', randomblob(100000))"]"""
+        );
         using HttpResponseMessage taken = await Client.SendAsync(HttpMethod.Get, backup);
         byte[] file = await taken.Content.ReadAsByteArrayAsync(TestContext.Current.CancellationToken);
         Assert.Equal(backup.Contains("compress", StringComparison.Ordinal), FileTypeSniffer.IsGzip(file));
@@ -269,14 +431,18 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
         Assert.StartsWith("""200 {"results":[]""", loaded, StringComparison.Ordinal);
         Assert.DoesNotContain("error", loaded, StringComparison.Ordinal);
-        const string Contents = "/db/query?level=strong&q=SELECT+*+FROM+t+UNION+ALL+SELECT+name,sql+FROM+sqlite_master+WHERE+name+NOT+LIKE+'$_graft%25'+ESCAPE+'$'";
+        const string Contents =
+            "/db/query?level=strong&q=SELECT+*+FROM+t+UNION+ALL+SELECT+name,sql+FROM+sqlite_master+WHERE+name+NOT+LIKE+'$_graft%25'+ESCAPE+'$'";
         Assert.Equal(await Client.GetAsync(Contents), await other.Client.GetAsync(Contents));
     }
 
     [Fact]
     public async Task A_backup_as_sql_is_loaded_into_another_cluster()
     {
-        await Client.PostAsync("/db/execute", """["CREATE TABLE t(a PRIMARY KEY, b)","CREATE INDEX i ON t(b)","INSERT INTO t VALUES('it''s', randomblob(100))","CREATE TABLE u(a)"]""");
+        await Client.PostAsync(
+            "/db/execute",
+            """["CREATE TABLE t(a PRIMARY KEY, b)","CREATE INDEX i ON t(b)","INSERT INTO t VALUES('it''s', randomblob(100))","CREATE TABLE u(a)"]"""
+        );
         using HttpResponseMessage taken = await Client.SendAsync(HttpMethod.Get, "/db/backup?fmt=sql&tables=t");
         string dump = await taken.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
 
@@ -285,9 +451,14 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
         Assert.Equal("application/sql", taken.Content.Headers.ContentType?.MediaType);
         Assert.DoesNotContain("error", loaded, StringComparison.Ordinal);
-        const string Contents = "/db/query?level=strong&q=SELECT+*+FROM+t+UNION+ALL+SELECT+name,sql+FROM+sqlite_master+WHERE+tbl_name='t'";
+        const string Contents =
+            "/db/query?level=strong&q=SELECT+*+FROM+t+UNION+ALL+SELECT+name,sql+FROM+sqlite_master+WHERE+tbl_name='t'";
         Assert.Equal(await Client.GetAsync(Contents), await other.Client.GetAsync(Contents));
-        Assert.Contains("no such table: u", await other.Client.GetAsync("/db/query?q=SELECT+*+FROM+u"), StringComparison.Ordinal);
+        Assert.Contains(
+            "no such table: u",
+            await other.Client.GetAsync("/db/query?q=SELECT+*+FROM+u"),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -298,15 +469,24 @@ public sealed class SqliteServerTests : IAsyncLifetime
     {
         await Client.PostAsync("/db/execute", """["CREATE TABLE t(a)","CREATE VIEW v AS SELECT * FROM t"]""");
 
-        Assert.StartsWith(answer, await Client.GetAsync($"/db/backup?fmt=sql&tables={tables}"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            answer,
+            await Client.GetAsync($"/db/backup?fmt=sql&tables={tables}"),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
     [InlineData("", 30_000, "{\"end\":true,\"level\":\"linearizable\"")]
-    [InlineData("&max_rows=20000", 20_000, "{\"end\":true,\"error\":\"the query has more than 20000 rows; ask for fewer, or allow more\"")]
+    [InlineData(
+        "&max_rows=20000",
+        20_000,
+        "{\"end\":true,\"error\":\"the query has more than 20000 rows; ask for fewer, or allow more\""
+    )]
     public async Task A_large_NDJSON_result_has_one_header_and_obeys_limits(string more, int least, string end)
     {
-        const string Many = "WITH+RECURSIVE+c(i)+AS+(SELECT+1+UNION+ALL+SELECT+i%2B1+FROM+c+LIMIT+30000)+SELECT+i,'some+text'+AS+t+FROM+c";
+        const string Many =
+            "WITH+RECURSIVE+c(i)+AS+(SELECT+1+UNION+ALL+SELECT+i%2B1+FROM+c+LIMIT+30000)+SELECT+i,'some+text'+AS+t+FROM+c";
         string answer = await Client.GetAsync($"/db/query?format=ndjson&level=linearizable{more}&q={Many}");
 
         string[] lines = answer.Split('\n');
@@ -333,9 +513,16 @@ public sealed class SqliteServerTests : IAsyncLifetime
         string last = await Client.GetAsync("/api/v1/log?count=1");
         string from = await Client.GetAsync("/api/v1/log?from=1&count=1000");
 
-        Assert.Matches("""^200 \{"commit":(\d+),"entries":\[\{"index":\1,"term":\d+,"kind":"Command","time":"[^"]+","bytes":\d+,"text":"CREATE TABLE shown\(a\); INSERT INTO shown VALUES\(1\)"\}\]\}$""", last);
+        Assert.Matches(
+            """^200 \{"commit":(\d+),"entries":\[\{"index":\1,"term":\d+,"kind":"Command","time":"[^"]+","bytes":\d+,"text":"CREATE TABLE shown\(a\); INSERT INTO shown VALUES\(1\)"\}\]\}$""",
+            last
+        );
         Assert.Contains("a version of SQLite is agreed on", from, StringComparison.Ordinal);
-        Assert.StartsWith("400 from is an index", await Client.GetAsync("/api/v1/log?from=0"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "400 from is an index",
+            await Client.GetAsync("/api/v1/log?from=0"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -345,10 +532,22 @@ public sealed class SqliteServerTests : IAsyncLifetime
         byte[] broken = new byte[100_000];
         "SQLite format 3\0"u8.CopyTo(broken);
 
-        Assert.StartsWith("""400 {"results":[],"error":"the database is damaged""", await Client.SendBytesAsync("/db/load", broken), StringComparison.Ordinal);
-        Assert.StartsWith("""400 {"results":[],"error":"the database is damaged""", await Client.SendBytesAsync("/boot", broken), StringComparison.Ordinal);
+        Assert.StartsWith(
+            """400 {"results":[],"error":"the database is damaged""",
+            await Client.SendBytesAsync("/db/load", broken),
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            """400 {"results":[],"error":"the database is damaged""",
+            await Client.SendBytesAsync("/boot", broken),
+            StringComparison.Ordinal
+        );
         Assert.Equal("400 invalid SQLite data", await Client.SendBytesAsync("/boot", new byte[10]));
-        Assert.EndsWith("""[[0]]}]}""", await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"), StringComparison.Ordinal);
+        Assert.EndsWith(
+            """[[0]]}]}""",
+            await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -365,11 +564,13 @@ public sealed class SqliteServerTests : IAsyncLifetime
             Assert.StartsWith(
                 $"400 this can't be loaded: it is {what}",
                 await Client.SendBytesAsync(path, file),
-                StringComparison.Ordinal);
+                StringComparison.Ordinal
+            );
             Assert.StartsWith(
                 $"400 this can't be loaded: it is {what}",
                 await Client.SendBytesAsync(path, Pack(file)),
-                StringComparison.Ordinal);
+                StringComparison.Ordinal
+            );
         }
     }
 
@@ -387,7 +588,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
             Assert.StartsWith(
                 "400 the file is compressed with gzip, and is cut off or damaged",
                 await Client.SendBytesAsync("/db/load", packed[..^missing]),
-                StringComparison.Ordinal);
+                StringComparison.Ordinal
+            );
         }
     }
 
@@ -400,9 +602,17 @@ public sealed class SqliteServerTests : IAsyncLifetime
         SqliteDatabase database = _server.Server.Database;
 
         SqlWritten cut = await database.LoadAsync(
-            new MemoryStream(packed[..^9]), TimeSpan.FromHours(1), null, TestContext.Current.CancellationToken);
+            new MemoryStream(packed[..^9]),
+            TimeSpan.FromHours(1),
+            null,
+            TestContext.Current.CancellationToken
+        );
         SqlWritten whole = await database.LoadAsync(
-            new MemoryStream(packed), TimeSpan.FromHours(1), null, TestContext.Current.CancellationToken);
+            new MemoryStream(packed),
+            TimeSpan.FromHours(1),
+            null,
+            TestContext.Current.CancellationToken
+        );
 
         Assert.Contains("cut off or damaged", cut.Answer.Refusal?.Message, StringComparison.Ordinal);
         Assert.Null(whole.Answer.Refusal);
@@ -414,15 +624,17 @@ public sealed class SqliteServerTests : IAsyncLifetime
     [Fact]
     public async Task The_load_limit_applies_to_the_decompressed_size()
     {
-        await using SqliteServer small =
-            await SqliteServer.StartAsync(configure: static options => options.LoadBytesMax = 1 << 20);
+        await using SqliteServer small = await SqliteServer.StartAsync(configure: static options =>
+            options.LoadBytesMax = 1 << 20
+        );
         byte[] database = new byte[2 << 20];
         "SQLite format 3\0"u8.CopyTo(database);
 
         Assert.StartsWith(
             "400 the file is compressed with gzip, and comes to more than 1048576 bytes",
             await small.Client.SendBytesAsync("/db/load", Pack(database)),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     private static byte[] Pack(byte[] content)
@@ -442,13 +654,24 @@ public sealed class SqliteServerTests : IAsyncLifetime
         await Client.PostAsync("/db/execute", """["CREATE TABLE t(a UNIQUE)"]""");
         for (int i = 0; i < 20; i++)
         {
-            await Client.PostAsync("/db/execute?queue", string.Create(CultureInfo.InvariantCulture, $"[\"INSERT INTO t VALUES({i % 19})\"]"));
+            await Client.PostAsync(
+                "/db/execute?queue",
+                string.Create(CultureInfo.InvariantCulture, $"[\"INSERT INTO t VALUES({i % 19})\"]")
+            );
         }
 
         await Client.PostAsync("/db/execute?queue&wait", "[]");
 
-        Assert.EndsWith("""[[19]]}]}""", await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"), StringComparison.Ordinal);
-        Assert.Contains("UNIQUE constraint failed: t.a", await Client.GetAsync("/api/v1/queue"), StringComparison.Ordinal);
+        Assert.EndsWith(
+            """[[19]]}]}""",
+            await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "UNIQUE constraint failed: t.a",
+            await Client.GetAsync("/api/v1/queue"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -461,7 +684,17 @@ public sealed class SqliteServerTests : IAsyncLifetime
             {
                 await first.Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
                 JsonNode before = await VitalsAsync(first);
-                Assert.All(["disk_free", "disk_size", "database_size", "log_size", "commits_per_second", "commit_median_seconds"], name => Assert.True(before[name]!.GetValue<double>() > 0, name));
+                Assert.All(
+                    [
+                        "disk_free",
+                        "disk_size",
+                        "database_size",
+                        "log_size",
+                        "commits_per_second",
+                        "commit_median_seconds",
+                    ],
+                    name => Assert.True(before[name]!.GetValue<double>() > 0, name)
+                );
                 Assert.Null(before["last_backup"]);
                 await first.Client.GetAsync("/db/backup?fmt=sql");
                 Assert.Null((await VitalsAsync(first))["last_backup"]);
@@ -477,7 +710,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
             Directory.Delete(directory, recursive: true);
         }
 
-        static async Task<JsonNode> VitalsAsync(SqliteServer server) => JsonNode.Parse((await server.Client.GetAsync("/status?key=vitals"))["200 ".Length..])!;
+        static async Task<JsonNode> VitalsAsync(SqliteServer server) =>
+            JsonNode.Parse((await server.Client.GetAsync("/status?key=vitals"))["200 ".Length..])!;
     }
 
     [Fact]
@@ -488,12 +722,22 @@ public sealed class SqliteServerTests : IAsyncLifetime
         {
             await using (SqliteServer first = await SqliteServer.StartAsync(directory: directory))
             {
-                await first.Client.PostAsync("/db/execute", """["CREATE TABLE t(a, at DEFAULT CURRENT_TIMESTAMP)","INSERT INTO t(a) VALUES(random())"]""");
+                await first.Client.PostAsync(
+                    "/db/execute",
+                    """["CREATE TABLE t(a, at DEFAULT CURRENT_TIMESTAMP)","INSERT INTO t(a) VALUES(random())"]"""
+                );
             }
 
             await using SqliteServer second = await SqliteServer.StartAsync(directory: directory);
-            Assert.EndsWith("""[[1]]}]}""", await second.Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"), StringComparison.Ordinal);
-            Assert.Equal("200 [+]node ok\n[+]leader ok\n[+]store ok\n[+]db ok", await second.Client.GetAsync("/readyz"));
+            Assert.EndsWith(
+                """[[1]]}]}""",
+                await second.Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"),
+                StringComparison.Ordinal
+            );
+            Assert.Equal(
+                "200 [+]node ok\n[+]leader ok\n[+]store ok\n[+]db ok",
+                await second.Client.GetAsync("/readyz")
+            );
         }
         finally
         {
@@ -528,12 +772,18 @@ public sealed class SqliteServerTests : IAsyncLifetime
         await using SqliteServer b = await SqliteServer.StartAsync(first);
         await using SqliteServer c = await SqliteServer.StartAsync(first);
         SqliteServer[] all = [first, b, c];
-        await b.Client.PostAsync("/db/execute", """["CREATE TABLE t(a INTEGER PRIMARY KEY, b DEFAULT (random()), c DEFAULT (datetime('now')))"]""");
+        await b.Client.PostAsync(
+            "/db/execute",
+            """["CREATE TABLE t(a INTEGER PRIMARY KEY, b DEFAULT (random()), c DEFAULT (datetime('now')))"]"""
+        );
         string index = "";
         foreach (SqliteServer server in all)
         {
             using HttpResponseMessage written = await server.Client.SendAsync(
-                HttpMethod.Post, "/db/execute", """["INSERT INTO t(b) SELECT random() FROM (VALUES(1),(2),(3)) ORDER BY random()","INSERT INTO t DEFAULT VALUES"]""");
+                HttpMethod.Post,
+                "/db/execute",
+                """["INSERT INTO t(b) SELECT random() FROM (VALUES(1),(2),(3)) ORDER BY random()","INSERT INTO t DEFAULT VALUES"]"""
+            );
             index = HttpCaller.Header(written, "X-Graft-Index")!;
         }
 
@@ -545,7 +795,17 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
         Assert.Equal(contents[0], contents[1]);
         Assert.Equal(contents[0], contents[2]);
-        Assert.Equal(12, JsonDocument.Parse(contents[0][4..]).RootElement.GetProperty("results")[0].GetProperty("values").EnumerateArray().Select(static row => row[1].GetRawText()).Distinct().Count());
+        Assert.Equal(
+            12,
+            JsonDocument
+                .Parse(contents[0][4..])
+                .RootElement.GetProperty("results")[0]
+                .GetProperty("values")
+                .EnumerateArray()
+                .Select(static row => row[1].GetRawText())
+                .Distinct()
+                .Count()
+        );
     }
 
     /// <summary>A client that saw only "applied" would assume that the write succeeded.</summary>
@@ -561,7 +821,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
             HttpMethod.Post,
             "/db/execute",
             """["INSERT INTO t VALUES(1)"]""",
-            headers: ("Idempotency-Key", $"{session}/1"));
+            headers: ("Idempotency-Key", $"{session}/1")
+        );
 
         string outcome = await server.Client.GetAsync($"/api/v1/outcome?session={session}&sequence=1");
         Assert.StartsWith("""200 {"outcome":"applied","index":""", outcome, StringComparison.Ordinal);
@@ -581,22 +842,33 @@ public sealed class SqliteServerTests : IAsyncLifetime
             using HttpResponseMessage response = await follower.Client.SendAsync(
                 HttpMethod.Post,
                 string.Create(CultureInfo.InvariantCulture, $"/db/execute?timeout={1 + (i % 5)}ms&retries=3"),
-                string.Create(CultureInfo.InvariantCulture, $"[\"INSERT INTO t VALUES({i})\"]"));
+                string.Create(CultureInfo.InvariantCulture, $"[\"INSERT INTO t VALUES({i})\"]")
+            );
             string outcome = HttpCaller.Header(response, "X-Graft-Outcome") ?? "applied";
             if (outcome == "unknown")
             {
-                string resolved = await follower.Client.GetAsync($"/api/v1/outcome?{HttpCaller.Header(response, "X-Graft-Write")}");
+                string resolved = await follower.Client.GetAsync(
+                    $"/api/v1/outcome?{HttpCaller.Header(response, "X-Graft-Write")}"
+                );
                 outcome = JsonDocument.Parse(resolved[4..]).RootElement.GetProperty("outcome").GetString()!;
             }
 
             outcomes[i] = outcome;
         }
 
-        string read = await follower.Client.GetAsync("/db/query?level=linearizable&q=SELECT+a,count(*)+FROM+t+GROUP+BY+a");
+        string read = await follower.Client.GetAsync(
+            "/db/query?level=linearizable&q=SELECT+a,count(*)+FROM+t+GROUP+BY+a"
+        );
         Dictionary<int, int> counts = [];
-        if (JsonDocument.Parse(read[4..]).RootElement.GetProperty("results")[0].TryGetProperty("values", out JsonElement rows))
+        if (
+            JsonDocument
+                .Parse(read[4..])
+                .RootElement.GetProperty("results")[0]
+                .TryGetProperty("values", out JsonElement rows)
+        )
         {
-            counts = rows.EnumerateArray().ToDictionary(static row => row[0].GetInt32(), static row => row[1].GetInt32());
+            counts = rows.EnumerateArray()
+                .ToDictionary(static row => row[0].GetInt32(), static row => row[1].GetInt32());
         }
 
         foreach ((int value, string outcome) in outcomes)
@@ -614,15 +886,39 @@ public sealed class SqliteServerTests : IAsyncLifetime
     public async Task Unread_responses_share_a_memory_limit_until_disconnect()
     {
         const string Long = """["SELECT printf('%.12000000c', 'x')"]""";
-        await using SqliteServer server = await SqliteServer.StartAsync(configure: static options => options.RequestsBytesMax = 20 << 20);
-        using (var slow = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096 })
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
+            options.RequestsBytesMax = 20 << 20
+        );
+        using (
+            var slow = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+            {
+                ReceiveBufferSize = 4096,
+            }
+        )
         {
-            await slow.ConnectAsync(server.Server.Address.Host, server.Server.Address.Port, TestContext.Current.CancellationToken);
-            await slow.SendAsync(Encoding.ASCII.GetBytes($"POST /db/query HTTP/1.1\r\nHost: localhost\r\nContent-Length: {Long.Length}\r\n\r\n{Long}"), TestContext.Current.CancellationToken);
+            await slow.ConnectAsync(
+                server.Server.Address.Host,
+                server.Server.Address.Port,
+                TestContext.Current.CancellationToken
+            );
+            await slow.SendAsync(
+                Encoding.ASCII.GetBytes(
+                    $"POST /db/query HTTP/1.1\r\nHost: localhost\r\nContent-Length: {Long.Length}\r\n\r\n{Long}"
+                ),
+                TestContext.Current.CancellationToken
+            );
             await slow.ReceiveAsync(new byte[100], TestContext.Current.CancellationToken);
 
-            Assert.StartsWith("503 too many bytes of answers", await server.Client.PostAsync("/db/query?timeout=200ms", Long), StringComparison.Ordinal);
-            Assert.StartsWith("200 ", await server.Client.PostAsync("/db/query", """["SELECT 1"]"""), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "503 too many bytes of answers",
+                await server.Client.PostAsync("/db/query?timeout=200ms", Long),
+                StringComparison.Ordinal
+            );
+            Assert.StartsWith(
+                "200 ",
+                await server.Client.PostAsync("/db/query", """["SELECT 1"]"""),
+                StringComparison.Ordinal
+            );
         }
 
         // The server notices the disconnect only on its next write.
@@ -630,8 +926,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
         do
         {
             answer = await server.Client.PostAsync("/db/query?timeout=200ms", Long);
-        }
-        while (answer.StartsWith("503 ", StringComparison.Ordinal));
+        } while (answer.StartsWith("503 ", StringComparison.Ordinal));
 
         Assert.StartsWith("200 ", answer, StringComparison.Ordinal);
     }

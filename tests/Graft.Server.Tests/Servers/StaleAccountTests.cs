@@ -72,11 +72,14 @@ public sealed class StaleAccountTests : IAsyncLifetime
         Assert.True(WriteAttempt.IsPassing(failure.Reason));
 
         await ExchangeAsync(
-            socket, """{"type":"request","request_id":1,"request":{"type":"open_stream","stream_id":1}}""");
+            socket,
+            """{"type":"request","request_id":1,"request":{"type":"open_stream","stream_id":1}}"""
+        );
         Assert.Equal(WebSocketCloseStatus.EndpointUnavailable, socket.CloseStatus);
 
-        HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(
-            () => ConnectAsync(_cluster.First, Credential.OfToken(token)));
+        HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(() =>
+            ConnectAsync(_cluster.First, Credential.OfToken(token))
+        );
         Assert.Equal(RefusalCode.NotReady, refused.Refusal.Code);
 
         await using CallConnection admin = await ConnectAsync(_cluster.First, Credential.OfSecret(_cluster.Secret));
@@ -96,7 +99,10 @@ public sealed class StaleAccountTests : IAsyncLifetime
             await isolated.Server.Node.Group().WaitAsync(ReadConsistency.AtLeast(new LogIndex(1)), Timeout, Token);
             Assert.StartsWith(Rebuilding, await isolated.Client.GetAsync(LocalRead), StringComparison.Ordinal);
             Assert.StartsWith(
-                Rebuilding, await isolated.Client.GetAsync("/db/backup?noleader"), StringComparison.Ordinal);
+                Rebuilding,
+                await isolated.Client.GetAsync("/db/backup?noleader"),
+                StringComparison.Ordinal
+            );
             Assert.StartsWith(Rebuilding, await ReadAsync(isolated, token), StringComparison.Ordinal);
         }
 
@@ -135,9 +141,9 @@ public sealed class StaleAccountTests : IAsyncLifetime
         string token = await _cluster.AddTokenAsync("ada");
         await _cluster.AddServerAsync();
 
-        await using SqliteServer witness = await SqliteServer.StartAsync(
-            _cluster.First,
-            configure: options => (options.SecretFile, options.JoinAs) = (_cluster.SecretFile, MemberKind.Witness));
+        await using SqliteServer witness = await SqliteServer.StartAsync(_cluster.First, configure: options =>
+            (options.SecretFile, options.JoinAs) = (_cluster.SecretFile, MemberKind.Witness)
+        );
 
         Assert.StartsWith("503 this node is a witness", await ReadAsync(witness, token), StringComparison.Ordinal);
         await using CallConnection admin = await ConnectAsync(witness, Credential.OfSecret(_cluster.Secret));
@@ -149,10 +155,19 @@ public sealed class StaleAccountTests : IAsyncLifetime
     [InlineData("Rebuilding")]
     public async Task A_node_without_a_secret_that_cannot_know_the_accounts_only_shows_its_status(string state)
     {
-        await using TestServer node = await TestServer.StartAsync(
-            change: seams => seams with { AccountState = () => Enum.Parse<AccountState>(state) });
+        await using TestServer node = await TestServer.StartAsync(change: seams =>
+            seams with
+            {
+                AccountState = () => Enum.Parse<AccountState>(state),
+            }
+        );
         await using CallConnection connection = await CallConnection.OpenAsync(
-            new CallConnectionOptions(), new SocketNetwork(), node.Server.Address, TimeProvider.System, Token);
+            new CallConnectionOptions(),
+            new SocketNetwork(),
+            node.Server.Address,
+            TimeProvider.System,
+            Token
+        );
         byte[] write = new WriteCall(WriteForm.Command, default, new byte[8]).Encode();
 
         Assert.StartsWith("200", await node.Client.GetAsync("/status"), StringComparison.Ordinal);
@@ -175,13 +190,15 @@ public sealed class StaleAccountTests : IAsyncLifetime
         var desk = new NodeAuthenticator(
             new SecretFile(_cluster.SecretFile, TimeProvider.System),
             static () => AccountList.Empty,
-            TimeProvider.System)
+            TimeProvider.System
+        )
         {
             State = () => Enum.Parse<AccountState>(state),
         };
 
-        await Assert.ThrowsAsync<OverloadedException>(
-            () => desk.FindAsync(new Login(LoginKind.Token, "id", 0), "127.0.0.1:1", Token).AsTask());
+        await Assert.ThrowsAsync<OverloadedException>(() =>
+            desk.FindAsync(new Login(LoginKind.Token, "id", 0), "127.0.0.1:1", Token).AsTask()
+        );
         Assert.NotNull(desk.Find(LoginKind.Secret, Credential.SecretId(_cluster.Secret)));
     }
 
@@ -202,7 +219,8 @@ public sealed class StaleAccountTests : IAsyncLifetime
             new SocketNetwork(),
             server.Server.Address,
             TimeProvider.System,
-            Token);
+            Token
+        );
 
     private static async Task<CallReply> CallAsync(CallConnection connection, ushort method, byte[] body) =>
         await connection.CallAsync(method, GraftNode.DefaultGroup, body, Timeout, Token);
@@ -210,9 +228,7 @@ public sealed class StaleAccountTests : IAsyncLifetime
     private static async Task ExchangeAsync(ClientWebSocket socket, string message)
     {
         await socket.SendAsync(Encoding.UTF8.GetBytes(message), WebSocketMessageType.Text, endOfMessage: true, Token);
-        while (!(await socket.ReceiveAsync(new byte[1024].AsMemory(), Token)).EndOfMessage)
-        {
-        }
+        while (!(await socket.ReceiveAsync(new byte[1024].AsMemory(), Token)).EndOfMessage) { }
     }
 
     // Adds a learner that takes a snapshot before the first account exists, and stops it. Returns a token of "ada".

@@ -10,18 +10,19 @@ public sealed class StartNoticeTests
     [Fact]
     public async Task A_time_zone_mismatch_logs_the_command_that_changes_it()
     {
-        await using SqliteServer first = await SqliteServer.StartAsync(
-            configure: static options =>
-            {
-                options.TimeZone = SqlTimeZone.Find("+02:00");
-                TestServer.BeCalm(options);
-            });
+        await using SqliteServer first = await SqliteServer.StartAsync(configure: static options =>
+        {
+            options.TimeZone = SqlTimeZone.Find("+02:00");
+            TestServer.BeCalm(options);
+        });
         using var log = new KeptLog();
 
         await using SqliteServer second = await SqliteServer.StartAsync(first, configure: options =>
-            (options.TimeZone, options.LoggerFactory) = (SqlTimeZone.Find("+09:00"), log));
+            (options.TimeZone, options.LoggerFactory) = (SqlTimeZone.Find("+09:00"), log)
+        );
 
-        const string Warning = "This node was started with the time zone +09:00, but its cluster has +02:00, which "
+        const string Warning =
+            "This node was started with the time zone +09:00, but its cluster has +02:00, which "
             + "holds on all nodes. To change it: graft configuration set time-zone=+09:00";
         (int _, LogLevel level, string _) = Assert.Single(log.Lines, static line => line.Text == Warning);
         Assert.Equal(LogLevel.Warning, level);
@@ -45,8 +46,9 @@ public sealed class StartNoticeTests
             string said = await mistaken.Server.OtherCluster.WaitAsync(TestContext.Current.CancellationToken);
             Assert.Equal(
                 $"This node was told to join other nodes, but its data belong to cluster {own}, "
-                + $"and {meant.Server.Address} belongs to cluster {meant.Server.Node.Cluster}.",
-                said);
+                    + $"and {meant.Server.Address} belongs to cluster {meant.Server.Node.Cluster}.",
+                said
+            );
 
             // Until the node has read its data, it does not know that authentication is off.
             await mistaken.Server.Node.Group().WaitAsync(cancellation: TestContext.Current.CancellationToken);

@@ -18,7 +18,16 @@ public sealed class StartupResponsesTests
     public async Task A_node_that_starts_says_so(string method, string path, string query, int status, string answer)
     {
         using var body = new MemoryStream();
-        var context = new DefaultHttpContext { Request = { Method = method, Path = path, QueryString = new QueryString(query) }, Response = { Body = body } };
+        var context = new DefaultHttpContext
+        {
+            Request =
+            {
+                Method = method,
+                Path = path,
+                QueryString = new QueryString(query),
+            },
+            Response = { Body = body },
+        };
 
         await StartupResponses.ServeAsync(context, isWaiting: false, new ConsolePage(ConsoleFiles.Current));
         await context.Response.BodyWriter.FlushAsync(TestContext.Current.CancellationToken);

@@ -38,7 +38,10 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
     public async Task Oversized_credentials_are_rejected_with_a_short_message()
     {
         string answer = await cluster.First.Client.AskAsync(
-            HttpMethod.Get, "/status", headers: SecuredServer.Basic(new string('x', 300_000)));
+            HttpMethod.Get,
+            "/status",
+            headers: SecuredServer.Basic(new string('x', 300_000))
+        );
 
         Assert.Equal("401 the login is too long: a name has up to 128 bytes", answer);
     }
@@ -58,15 +61,20 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
 
         await SendAsync(stranger, $$"""{"type":"hello","jwt":"{{new string('x', 5_000)}}"}""");
         await SendAsync(known, $$"""{"type":"hello","jwt":"{{token}}"}""");
-        await SendAsync(known, $$$"""
+        await SendAsync(
+            known,
+            $$$"""
             {"type":"request","request_id":1,
             "request":{"type":"store_sql","sql_id":1,"sql":"{{{new string(' ', 50_000)}}}"}}
-            """);
+            """
+        );
 
         WebSocketReceiveResult refused = await stranger.ReceiveAsync(new byte[1000], Over);
         Assert.Equal(WebSocketCloseStatus.PolicyViolation, refused.CloseStatus);
         Assert.Equal(
-            "a message is longer than 4096 bytes, and it isn't known yet whose", refused.CloseStatusDescription);
+            "a message is longer than 4096 bytes, and it isn't known yet whose",
+            refused.CloseStatusDescription
+        );
         Assert.Contains("hello_ok", await ReceiveAsync(known), StringComparison.Ordinal);
         Assert.Contains("response_ok", await ReceiveAsync(known), StringComparison.Ordinal);
     }
@@ -74,8 +82,10 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
     /// <summary>The clients hold more connections than the limit allows, with requests that never complete.</summary>
     [Theory]
     [InlineData("POST /api/v1/login HTTP/1.1\r\nHost: a\r\nX-Graft: 1\r\nContent-Length: 4000\r\n\r\n{")]
-    [InlineData("GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
-        + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n")]
+    [InlineData(
+        "GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+            + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
+    )]
     public async Task Unauthenticated_requests_cannot_exhaust_connections(string begun)
     {
         await using SqliteServer server = await SqliteServer.StartAsync(configure: options =>
@@ -129,7 +139,9 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
         List<string> closed = [];
         var room = new HeaderMemoryBudget(100);
         HeaderMemoryBudget.Head[] heads =
-            [.. Enumerable.Range(0, 5).Select(i => new HeaderMemoryBudget.Head(() => closed.Add($"{i}")))];
+        [
+            .. Enumerable.Range(0, 5).Select(i => new HeaderMemoryBudget.Head(() => closed.Add($"{i}"))),
+        ];
 
         room.Hold(heads[0], 60);
         room.Hold(heads[1], 60);
@@ -159,7 +171,8 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
             Convert.FromBase64String((string)asked["salt"]!),
             (int)asked["iterations"]!,
             method,
-            path);
+            path
+        );
 
         (string, string) login = ("Authorization", $"Graft {proof}");
         Assert.Equal(isRight ? 200 : 401, await StatusAsync(HttpMethod.Get, "/status", null, login));

@@ -9,7 +9,13 @@ namespace Graft.Server.Tests;
 /// </summary>
 internal sealed class TestServer : IAsyncDisposable
 {
-    private TestServer(GraftServer server, ScriptedDatabase database, TestMachine machine, HttpMessageHandler handler, string scheme)
+    private TestServer(
+        GraftServer server,
+        ScriptedDatabase database,
+        TestMachine machine,
+        HttpMessageHandler handler,
+        string scheme
+    )
     {
         (Server, Database, Machine) = (server, database, machine);
         Client = new HttpCaller(new Uri($"{scheme}://{server.Address}"), handler);
@@ -26,7 +32,8 @@ internal sealed class TestServer : IAsyncDisposable
     /// <summary>
     /// Raises the election timeout for multi-node tests, so that a busy machine does not depose the leader mid-test.
     /// </summary>
-    internal static void BeCalm(ServerOptions options) => options.ConfigureNode += static node => node.ElectionTimeout = TimeSpan.FromMilliseconds(500);
+    internal static void BeCalm(ServerOptions options) =>
+        options.ConfigureNode += static node => node.ElectionTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Bootstraps a cluster, or joins another server's cluster.</summary>
     internal static async Task<TestServer> StartAsync(
@@ -34,7 +41,8 @@ internal sealed class TestServer : IAsyncDisposable
         TestServer? join = null,
         HttpMessageHandler? handler = null,
         TimeProvider? time = null,
-        Func<ServerDependencies, ServerDependencies>? change = null)
+        Func<ServerDependencies, ServerDependencies>? change = null
+    )
     {
         var options = new ServerOptions
         {
@@ -56,10 +64,22 @@ internal sealed class TestServer : IAsyncDisposable
         configure?.Invoke(options);
         var machine = new TestMachine();
         ScriptedDatabase? database = null;
-        var seams = new ServerDependencies { Disk = new MemoryDisk(), Machine = () => machine, Database = group => database = new ScriptedDatabase(group), Time = time ?? TimeProvider.System };
+        var seams = new ServerDependencies
+        {
+            Disk = new MemoryDisk(),
+            Machine = () => machine,
+            Database = group => database = new ScriptedDatabase(group),
+            Time = time ?? TimeProvider.System,
+        };
         seams = change?.Invoke(seams) ?? seams;
         GraftServer server = await GraftServer.StartAsync(options, seams, TestContext.Current.CancellationToken);
-        return new TestServer(server, database!, machine, handler ?? new SocketsHttpHandler { AllowAutoRedirect = false }, options.Tls is null ? "http" : "https");
+        return new TestServer(
+            server,
+            database!,
+            machine,
+            handler ?? new SocketsHttpHandler { AllowAutoRedirect = false },
+            options.Tls is null ? "http" : "https"
+        );
     }
 
     public async ValueTask DisposeAsync()

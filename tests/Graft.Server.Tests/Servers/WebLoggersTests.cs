@@ -24,8 +24,9 @@ public sealed class WebLoggersTests
         using var log = new KeptLog { Least = LogLevel.Warning };
         using var loggers = new WebLoggers(log);
 
-        loggers.CreateLogger(Requests).Log(
-            LogLevel.Critical, default, "It failed.", exception: null, static (text, _) => text);
+        loggers
+            .CreateLogger(Requests)
+            .Log(LogLevel.Critical, default, "It failed.", exception: null, static (text, _) => text);
 
         Assert.Equal("It failed.", Assert.Single(log.Lines).Text);
     }

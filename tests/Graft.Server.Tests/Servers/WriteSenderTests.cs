@@ -54,10 +54,12 @@ public sealed class WriteSenderTests : IAsyncLifetime
         });
         Assert.Equal(Insert, SqlWire.Describe(commands[0].Command));
 
-        async Task PostAsync(string path, string body) => Assert.StartsWith(
-            "20",
-            await _cluster.First.Client.AskAsync(HttpMethod.Post, path, body, headers: SecuredServer.Bearer(token)),
-            StringComparison.Ordinal);
+        async Task PostAsync(string path, string body) =>
+            Assert.StartsWith(
+                "20",
+                await _cluster.First.Client.AskAsync(HttpMethod.Post, path, body, headers: SecuredServer.Bearer(token)),
+                StringComparison.Ordinal
+            );
     }
 
     [Theory]
@@ -66,7 +68,9 @@ public sealed class WriteSenderTests : IAsyncLifetime
     [InlineData("password", "the password of ada has changed")]
     [InlineData("demote", "ada no longer has the permissions")]
     public async Task A_write_is_rejected_if_its_sender_lost_access_before_it_reached_the_log(
-        string change, string error)
+        string change,
+        string error
+    )
     {
         await _cluster.SetAsync("ada", "read", "write");
         await _cluster.AddTokenAsync("ada");
@@ -75,21 +79,27 @@ public sealed class WriteSenderTests : IAsyncLifetime
         Login login = change == "revoke" ? new Login(LoginKind.Token, id, 0) : new Login(LoginKind.User, "ada", 0);
         var sender = CommandSender.Of("ada", ada.Rights, login, ada.Password!);
         Assert.Null(await InsertAsync(sender));
-        await using SqlTransaction transaction =
-            await Database.BeginAsync(new SqlTransactionOptions { Sender = sender }, default, Token);
+        await using SqlTransaction transaction = await Database.BeginAsync(
+            new SqlTransactionOptions { Sender = sender },
+            default,
+            Token
+        );
         await transaction.ExecuteAsync(new SqlRequest([new SqlStatement(Insert)]), Token);
 
-        await _cluster.ChangeAsync(list => change switch
-        {
-            "remove" => new AccountChange.Remove(list.Revision, "ada"),
-            "revoke" => new AccountChange.RevokeToken(list.Revision, id),
-            "password" => new AccountChange.Put(list.Revision, "ada", ada.Rights, Verifier.OfPassword("another")),
-            _ => new AccountChange.Put(list.Revision, "ada", ada.Rights.Change("write", isGranted: false)!, null),
-        });
+        await _cluster.ChangeAsync(list =>
+            change switch
+            {
+                "remove" => new AccountChange.Remove(list.Revision, "ada"),
+                "revoke" => new AccountChange.RevokeToken(list.Revision, id),
+                "password" => new AccountChange.Put(list.Revision, "ada", ada.Rights, Verifier.OfPassword("another")),
+                _ => new AccountChange.Put(list.Revision, "ada", ada.Rights.Change("write", isGranted: false)!, null),
+            }
+        );
 
         Assert.Contains(error, await InsertAsync(sender), StringComparison.Ordinal);
-        TransactionRefusedException refused = await Assert.ThrowsAsync<TransactionRefusedException>(
-            () => transaction.CommitAsync(default, Token).AsTask());
+        TransactionRefusedException refused = await Assert.ThrowsAsync<TransactionRefusedException>(() =>
+            transaction.CommitAsync(default, Token).AsTask()
+        );
         Assert.Contains(error, refused.Message, StringComparison.Ordinal);
     }
 
@@ -130,7 +140,9 @@ public sealed class WriteSenderTests : IAsyncLifetime
         await using CallConnection connection = await ConnectAsync(await _cluster.AddTokenAsync("ada"));
 
         CallReply reply = await WriteAsync(
-            connection, CommandSender.Anonymous.Wrap(SqlWire.Encode(new SqlRequest([new SqlStatement(Insert)]))));
+            connection,
+            CommandSender.Anonymous.Wrap(SqlWire.Encode(new SqlRequest([new SqlStatement(Insert)])))
+        );
 
         Assert.Equal(ReplyStatus.Rejected, reply.Status);
     }
@@ -141,14 +153,17 @@ public sealed class WriteSenderTests : IAsyncLifetime
             GraftNode.DefaultGroup,
             new WriteCall(WriteForm.Command, default, command).Encode(),
             TimeSpan.FromMinutes(1),
-            Token);
+            Token
+        );
 
-    private async Task<CallConnection> ConnectAsync(string token) => await CallConnection.OpenAsync(
-        new CallConnectionOptions { Credential = Credential.OfToken(token) },
-        new SocketNetwork(),
-        _cluster.First.Server.Address,
-        TimeProvider.System,
-        Token);
+    private async Task<CallConnection> ConnectAsync(string token) =>
+        await CallConnection.OpenAsync(
+            new CallConnectionOptions { Credential = Credential.OfToken(token) },
+            new SocketNetwork(),
+            _cluster.First.Server.Address,
+            TimeProvider.System,
+            Token
+        );
 
     private async Task<string?> InsertAsync(CommandSender sender)
     {

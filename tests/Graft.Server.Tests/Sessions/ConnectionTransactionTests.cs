@@ -18,7 +18,8 @@ public sealed class ConnectionTransactionTests : IAsyncLifetime
         await RunAsync(
             _other,
             "CREATE TABLE t(id INTEGER PRIMARY KEY, a); CREATE TABLE c(t REFERENCES t(id) DEFERRABLE INITIALLY "
-                + "DEFERRED)");
+                + "DEFERRED)"
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -39,7 +40,8 @@ public sealed class ConnectionTransactionTests : IAsyncLifetime
         Assert.False(_one.IsAutocommit);
         Assert.Equal(
             "1 [1|1]",
-            await RunAsync(_one, "INSERT INTO t(a) VALUES ('x')", "SELECT last_insert_rowid(), count(*) FROM t"));
+            await RunAsync(_one, "INSERT INTO t(a) VALUES ('x')", "SELECT last_insert_rowid(), count(*) FROM t")
+        );
         Assert.Equal("[0]", await RunAsync(_other, "SELECT count(*) FROM t"));
         Assert.Equal("SQLITE 1: no such table: u", await RunAsync(_one, "SELECT * FROM u"));
         Assert.Equal("ok", await RunAsync(_one, "COMMIT"));
@@ -58,7 +60,8 @@ public sealed class ConnectionTransactionTests : IAsyncLifetime
 
         Assert.Equal(
             "SQLITE 1555: UNIQUE constraint failed: t.id",
-            await RunAsync(_one, "INSERT OR ROLLBACK INTO t VALUES (1, 3)"));
+            await RunAsync(_one, "INSERT OR ROLLBACK INTO t VALUES (1, 3)")
+        );
 
         Assert.True(_one.IsAutocommit);
         Assert.Equal("1", await RunAsync(_one, "INSERT INTO t VALUES (4, 4)"));
@@ -75,7 +78,9 @@ public sealed class ConnectionTransactionTests : IAsyncLifetime
         string dashes = string.Concat(Enumerable.Repeat("-- ", 50));
         Assert.StartsWith("SQLITE 1: near ", await RunAsync(_one, $"BEGIN {dashes}\nNOW"), StringComparison.Ordinal);
         Assert.Equal(
-            "ok SQLITE 1: cannot start a transaction within a transaction", await RunAsync(_one, "BEGIN; BEGIN"));
+            "ok SQLITE 1: cannot start a transaction within a transaction",
+            await RunAsync(_one, "BEGIN; BEGIN")
+        );
         Assert.False(_one.IsAutocommit);
         Assert.Equal("ok", await RunAsync(_one, "END TRANSACTION"));
     }
@@ -88,7 +93,9 @@ public sealed class ConnectionTransactionTests : IAsyncLifetime
             await RunAsync(
                 _one,
                 "SAVEPOINT a; INSERT INTO t VALUES (1, 1); SAVEPOINT b; INSERT INTO t VALUES (2, 2); ROLLBACK TO b; "
-                    + "SELECT count(*) FROM t; RELEASE b"));
+                    + "SELECT count(*) FROM t; RELEASE b"
+            )
+        );
         Assert.False(_one.IsAutocommit);
         Assert.Equal("ok", await RunAsync(_one, "RELEASE SAVEPOINT a"));
 
@@ -116,7 +123,8 @@ public sealed class ConnectionTransactionTests : IAsyncLifetime
 
         Assert.Equal(
             "ok 1 SQLITE 787: FOREIGN KEY constraint failed",
-            await RunAsync(_one, "BEGIN; INSERT INTO c VALUES (7); COMMIT"));
+            await RunAsync(_one, "BEGIN; INSERT INTO c VALUES (7); COMMIT")
+        );
         Assert.False(_one.IsAutocommit);
         Assert.Equal("1 ok", await RunAsync(_one, "INSERT INTO t(id) VALUES (7); COMMIT"));
     }
@@ -135,11 +143,13 @@ public sealed class ConnectionTransactionTests : IAsyncLifetime
         Assert.StartsWith(
             "SQLITE 517: database is locked: ",
             await RunAsync(_one, "INSERT INTO c VALUES (NULL)"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.StartsWith(
             "SQLITE 517: the transaction was rolled back; end it by ROLLBACK",
             await RunAsync(_one, "INSERT INTO c VALUES (NULL)"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.False(_one.IsAutocommit);
         Assert.StartsWith("SQLITE 517: ", await RunAsync(_one, "COMMIT"), StringComparison.Ordinal);
         Assert.True(_one.IsAutocommit);
@@ -160,11 +170,15 @@ public sealed class ConnectionTransactionTests : IAsyncLifetime
     {
         await RunAsync(_other, "INSERT INTO t(id) VALUES (1); INSERT INTO c VALUES (1)");
 
-        Assert.Equal("ok ok ok 1 ok ok ok ok", await RunAsync(
-            _one,
-            "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE u(id INTEGER PRIMARY KEY, n);"
-                + "INSERT INTO u(id) SELECT id FROM t; DROP TABLE t; ALTER TABLE u RENAME TO t; COMMIT;"
-                + "PRAGMA foreign_keys=ON"));
+        Assert.Equal(
+            "ok ok ok 1 ok ok ok ok",
+            await RunAsync(
+                _one,
+                "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE u(id INTEGER PRIMARY KEY, n);"
+                    + "INSERT INTO u(id) SELECT id FROM t; DROP TABLE t; ALTER TABLE u RENAME TO t; COMMIT;"
+                    + "PRAGMA foreign_keys=ON"
+            )
+        );
 
         Assert.Equal("[1]", await RunAsync(_other, "SELECT count(n IS NULL) FROM t JOIN c ON c.t=t.id"));
     }
@@ -183,7 +197,9 @@ public sealed class ConnectionTransactionTests : IAsyncLifetime
     private static async Task<string> RunAsync(ISqlConnection connection, params string[] statements)
     {
         SqlAnswer answer = await connection.ExecuteAsync(
-            [.. statements.Select(static sql => new SqlStatement(sql))], Cancellation);
+            [.. statements.Select(static sql => new SqlStatement(sql))],
+            Cancellation
+        );
         string text = SqlConnectionTests.Text(answer);
         return answer.FirstFailure is { } failure
             ? text.Replace("error", $"SQLITE {failure.Code}: {failure.Message}", StringComparison.Ordinal)

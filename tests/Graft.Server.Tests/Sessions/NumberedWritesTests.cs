@@ -12,10 +12,13 @@ public sealed class NumberedWritesTests
         var lost = new UnknownOutcomeException("The answer was lost.", default);
         var failures = new Queue<Exception>([lost, new RejectedException(RejectReason.DiskFull, "The disk is full.")]);
 
-        Exception? thrown = await Record.ExceptionAsync(async () => await writes.SendAsync(
-            _ => ValueTask.FromException<int>(failures.Dequeue()),
-            TimeSpan.FromMinutes(1),
-            TestContext.Current.CancellationToken));
+        Exception? thrown = await Record.ExceptionAsync(async () =>
+            await writes.SendAsync(
+                _ => ValueTask.FromException<int>(failures.Dequeue()),
+                TimeSpan.FromMinutes(1),
+                TestContext.Current.CancellationToken
+            )
+        );
 
         Assert.Same(lost, thrown);
         Assert.Empty(failures);

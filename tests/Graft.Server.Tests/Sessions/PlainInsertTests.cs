@@ -78,11 +78,14 @@ public sealed class PlainInsertTests
         await InsertAsync(server, "open", await BeginAsync(server));
 
         string answer = await server.Client.PostAsync(
-            "/db/execute", """["INSERT INTO t(a) VALUES ('twice')", "INSERT INTO t(a) VALUES ('twice')"]""");
+            "/db/execute",
+            """["INSERT INTO t(a) VALUES ('twice')", "INSERT INTO t(a) VALUES ('twice')"]"""
+        );
 
         Assert.Equal(
             """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"error":"UNIQUE constraint failed: t.a"}]}""",
-            answer);
+            answer
+        );
         Assert.Equal("1 twice", await ReadAsync(server));
     }
 
@@ -95,7 +98,9 @@ public sealed class PlainInsertTests
         await InsertAsync(server, "open", name);
 
         await connection.ExecuteAsync(
-            [new("INSERT INTO main.T(a) VALUES ('plain')")], TestContext.Current.CancellationToken);
+            [new("INSERT INTO main.T(a) VALUES ('plain')")],
+            TestContext.Current.CancellationToken
+        );
 
         await CommitAsync(server, name);
         Assert.Equal("1 open,2 plain", await ReadAsync(server));
@@ -107,7 +112,9 @@ public sealed class PlainInsertTests
     {
         SqliteServer server = await SqliteServer.StartAsync();
         await server.Client.PostAsync(
-            "/db/execute", $"""["CREATE TABLE t(id INTEGER PRIMARY KEY {kind}, a UNIQUE)"]""");
+            "/db/execute",
+            $"""["CREATE TABLE t(id INTEGER PRIMARY KEY {kind}, a UNIQUE)"]"""
+        );
         return server;
     }
 
@@ -117,15 +124,22 @@ public sealed class PlainInsertTests
     private static Task<string> InsertAsync(SqliteServer server, string value, string? transaction = null) =>
         server.Client.PostAsync(
             transaction is null ? "/db/execute" : $"/db/execute?tx={transaction}",
-            $"""[["INSERT INTO t(a) VALUES (?)", "{value}"]]""");
+            $"""[["INSERT INTO t(a) VALUES (?)", "{value}"]]"""
+        );
 
-    private static async Task CommitAsync(SqliteServer server, string name) => Assert.StartsWith(
-        "200 ", await server.Client.PostAsync($"/api/v1/transactions/commit?tx={name}"), StringComparison.Ordinal);
+    private static async Task CommitAsync(SqliteServer server, string name) =>
+        Assert.StartsWith(
+            "200 ",
+            await server.Client.PostAsync($"/api/v1/transactions/commit?tx={name}"),
+            StringComparison.Ordinal
+        );
 
     private static async Task<string> ReadAsync(SqliteServer server)
     {
         string answer = await server.Client.PostAsync(
-            "/db/query", """["SELECT group_concat(id || ' ' || a) FROM (SELECT * FROM t ORDER BY id)"]""");
+            "/db/query",
+            """["SELECT group_concat(id || ' ' || a) FROM (SELECT * FROM t ORDER BY id)"]"""
+        );
         return (string)JsonNode.Parse(answer[4..])!["results"]![0]!["values"]![0]![0]!;
     }
 }

@@ -28,7 +28,11 @@ public sealed class SqlConnectionTests : IAsyncLifetime
         Assert.Equal(
             "ok 1 error",
             await RunAsync(
-                "CREATE TABLE t(a UNIQUE); INSERT INTO t VALUES(1)", "INSERT INTO t VALUES(1)", "DROP TABLE t"));
+                "CREATE TABLE t(a UNIQUE); INSERT INTO t VALUES(1)",
+                "INSERT INTO t VALUES(1)",
+                "DROP TABLE t"
+            )
+        );
 
         Assert.Equal("[1]", await RunAsync("SELECT a FROM t"));
     }
@@ -47,7 +51,9 @@ public sealed class SqlConnectionTests : IAsyncLifetime
         Assert.Equal("Changes()", Assert.IsType<SqlRows>(Assert.Single(named.Results)).Columns[0].Name);
         await using ISqlConnection other = Open(_server);
         Assert.Equal(
-            "[0]", Text(await other.ExecuteAsync([new SqlStatement("SELECT last_insert_rowid()")], Cancellation)));
+            "[0]",
+            Text(await other.ExecuteAsync([new SqlStatement("SELECT last_insert_rowid()")], Cancellation))
+        );
     }
 
     /// <summary>
@@ -55,28 +61,33 @@ public sealed class SqlConnectionTests : IAsyncLifetime
     /// </summary>
     [Theory]
     [InlineData(
-        "[7]", "INSERT INTO parent VALUES (7)",
-        "BEGIN; UPDATE stats SET n=n+1; INSERT INTO child VALUES (last_insert_rowid()); COMMIT")]
+        "[7]",
+        "INSERT INTO parent VALUES (7)",
+        "BEGIN; UPDATE stats SET n=n+1; INSERT INTO child VALUES (last_insert_rowid()); COMMIT"
+    )]
     [InlineData(
-        "[8]", "INSERT INTO parent VALUES (8); UPDATE stats SET n=1;"
-            + "INSERT INTO child VALUES (last_insert_rowid())")]
+        "[8]",
+        "INSERT INTO parent VALUES (8); UPDATE stats SET n=1;" + "INSERT INTO child VALUES (last_insert_rowid())"
+    )]
     [InlineData("[7]", "INSERT INTO parent VALUES (7)", "BEGIN", "INSERT INTO child SELECT last_insert_rowid()")]
     [InlineData(
-        "[7,1]", "INSERT INTO parent VALUES (7)",
-        "INSERT INTO child VALUES (last_insert_rowid()), (last_insert_rowid())")]
+        "[7,1]",
+        "INSERT INTO parent VALUES (7)",
+        "INSERT INTO child VALUES (last_insert_rowid()), (last_insert_rowid())"
+    )]
     [InlineData("[7,1,2]", "INSERT INTO parent VALUES (7)", "INSERT INTO child SELECT last_insert_rowid() FROM stats")]
     [InlineData("[7]", "INSERT INTO parent VALUES (7)", "UPDATE stats SET n=0", "INSERT INTO noted VALUES (1)")]
     [InlineData("[3]", "UPDATE stats SET n=0", "PRAGMA foreign_keys=OFF", "INSERT INTO child VALUES (changes())")]
     [InlineData("[3]", "UPDATE stats SET n=0", "BEGIN", "SELECT 1", "INSERT INTO child VALUES (changes())", "COMMIT")]
     [InlineData("[0]", "UPDATE stats SET n=0", "DELETE FROM stats WHERE 0; INSERT INTO child VALUES (changes())")]
     [InlineData("[0]", "INSERT INTO parent VALUES (7), (0)", "INSERT INTO child VALUES (last_insert_rowid())")]
-    public async Task Connection_state_functions_store_the_same_values_as_SQLite(
-        string expected, params string[] texts)
+    public async Task Connection_state_functions_store_the_same_values_as_SQLite(string expected, params string[] texts)
     {
         await RunAsync(
             "CREATE TABLE parent(id INTEGER PRIMARY KEY); CREATE TABLE stats(n); CREATE TABLE child(parent);"
-            + "CREATE TABLE noted(n); INSERT INTO stats VALUES (0), (0), (0); CREATE TRIGGER notes BEFORE INSERT ON "
-            + "noted BEGIN INSERT INTO child VALUES (last_insert_rowid()); END");
+                + "CREATE TABLE noted(n); INSERT INTO stats VALUES (0), (0), (0); CREATE TRIGGER notes BEFORE INSERT ON "
+                + "noted BEGIN INSERT INTO child VALUES (last_insert_rowid()); END"
+        );
 
         foreach (string text in texts)
         {
@@ -91,7 +102,8 @@ public sealed class SqlConnectionTests : IAsyncLifetime
     {
         await RunAsync(
             "CREATE TABLE t(id INTEGER PRIMARY KEY); CREATE VIEW last AS SELECT last_insert_rowid() AS id",
-            "INSERT INTO t VALUES (7)");
+            "INSERT INTO t VALUES (7)"
+        );
 
         Assert.Equal("[7]", await RunAsync("SELECT id FROM last"));
         await using ISqlConnection other = Open(_server);
@@ -104,7 +116,9 @@ public sealed class SqlConnectionTests : IAsyncLifetime
         await RunAsync("CREATE TABLE t(a)");
 
         SqlAnswer answer = await _connection.ExecuteAsync(
-            [new SqlStatement("INSERT INTO t VALUES ('total_changes()' || total_changes())")], Cancellation);
+            [new SqlStatement("INSERT INTO t VALUES ('total_changes()' || total_changes())")],
+            Cancellation
+        );
 
         Assert.Contains("total_changes() isn't known", answer.FirstFailure?.Message, StringComparison.Ordinal);
         Assert.Equal("1", await RunAsync("INSERT INTO t VALUES ('total_changes()')"));
@@ -115,13 +129,15 @@ public sealed class SqlConnectionTests : IAsyncLifetime
     {
         await RunAsync(
             "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(p REFERENCES p(id) ON DELETE CASCADE);"
-            + "INSERT INTO p VALUES(1); INSERT INTO c VALUES(1)");
+                + "INSERT INTO p VALUES(1); INSERT INTO c VALUES(1)"
+        );
 
         Assert.Equal("ok", await RunAsync("-- Redefine\nPRAGMA foreign_keys=OFF"));
         Assert.Equal("[0]", await RunAsync("PRAGMA foreign_keys"));
         await RunAsync(
             "CREATE TABLE q(id INTEGER PRIMARY KEY, n); INSERT INTO q(id) SELECT id FROM p; DROP TABLE p; ALTER TABLE "
-                + "q RENAME TO p; PRAGMA foreign_keys=ON;");
+                + "q RENAME TO p; PRAGMA foreign_keys=ON;"
+        );
 
         Assert.Equal("[1]", await RunAsync("SELECT count(*) FROM c"));
         Assert.Equal("[1]", await RunAsync("PRAGMA foreign_keys"));
@@ -137,28 +153,36 @@ public sealed class SqlConnectionTests : IAsyncLifetime
             "1 error",
             Text(
                 await _connection.ExecuteAsOneAsync(
-                    [new("INSERT INTO t VALUES(1)"), new("INSERT INTO t VALUES(1)")], Cancellation)));
+                    [new("INSERT INTO t VALUES(1)"), new("INSERT INTO t VALUES(1)")],
+                    Cancellation
+                )
+            )
+        );
         Assert.Equal("[0]", await RunAsync("SELECT count(*) FROM t"));
         Assert.Equal(
             "1 [1]",
             Text(
                 await _connection.ExecuteAsOneAsync(
-                    [new("INSERT INTO t VALUES(1)"), new("SELECT count(*) FROM t")], Cancellation)));
+                    [new("INSERT INTO t VALUES(1)"), new("SELECT count(*) FROM t")],
+                    Cancellation
+                )
+            )
+        );
     }
 
     internal static ISqlConnection Open(SqliteServer server) =>
-        new SqlConnection(
-            new ReplicatedDatabase(server.Server.Database), Caller.Anybody, ("anybody", "127.0.0.1"));
+        new SqlConnection(new ReplicatedDatabase(server.Server.Database), Caller.Anybody, ("anybody", "127.0.0.1"));
 
     internal static string Text(SqlAnswer answer) => string.Join(' ', answer.Results.Select(Text));
 
-    private static string Text(SqlResult result) => result switch
-    {
-        SqlRows rows => $"[{string.Join(',', Enumerable.Range(0, rows.Count).Select(row => Text(rows[row])))}]",
-        SqlChange { RowsAffected: 0 } => "ok",
-        SqlChange change => $"{change.RowsAffected}",
-        _ => "error",
-    };
+    private static string Text(SqlResult result) =>
+        result switch
+        {
+            SqlRows rows => $"[{string.Join(',', Enumerable.Range(0, rows.Count).Select(row => Text(rows[row])))}]",
+            SqlChange { RowsAffected: 0 } => "ok",
+            SqlChange change => $"{change.RowsAffected}",
+            _ => "error",
+        };
 
     private static string Text(ReadOnlySpan<SqlValue> row) => string.Join('|', row.ToArray());
 

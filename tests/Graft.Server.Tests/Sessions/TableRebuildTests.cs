@@ -32,8 +32,12 @@ public sealed class TableRebuildTests
         {
             string[] steps =
             [
-                before, "CREATE TABLE q(id INTEGER PRIMARY KEY)", "INSERT INTO q SELECT * FROM p", "DROP TABLE p",
-                "ALTER TABLE q RENAME TO p", after,
+                before,
+                "CREATE TABLE q(id INTEGER PRIMARY KEY)",
+                "INSERT INTO q SELECT * FROM p",
+                "DROP TABLE p",
+                "ALTER TABLE q RENAME TO p",
+                after,
             ];
             foreach (string sql in steps)
             {
@@ -46,8 +50,9 @@ public sealed class TableRebuildTests
     [Fact]
     public async Task A_cluster_without_foreign_keys_accepts_the_pragma_and_reports_them_as_off()
     {
-        await using SqliteServer server = await SqliteServer.StartAsync(
-            configure: static options => options.ForeignKeys = false);
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
+            options.ForeignKeys = false
+        );
         await using ISqlConnection connection = SqlConnectionTests.Open(server);
 
         Assert.Equal("ok [0]", await RunAsync(connection, "PRAGMA foreign_keys = ON; PRAGMA foreign_keys"));
@@ -77,7 +82,10 @@ public sealed class TableRebuildTests
     private static async Task<bool> ReadSettingAsync(SqliteServer server)
     {
         using var status = JsonDocument.Parse((await server.Client.AskAsync(HttpMethod.Get, "/status", null))[4..]);
-        return status.RootElement.GetProperty("store").GetProperty("sqlite3").GetProperty("drop_table_cascade")
+        return status
+            .RootElement.GetProperty("store")
+            .GetProperty("sqlite3")
+            .GetProperty("drop_table_cascade")
             .GetBoolean();
     }
 

@@ -14,40 +14,49 @@ public sealed class TransactionApiTests
 
         Assert.Equal(
             """200 {"results":[{"last_insert_id":1,"rows_affected":1}]}""",
-            await server.Client.PostAsync($"/db/execute?tx={name}", """[["INSERT INTO t(a) VALUES (?)", "x"]]"""));
+            await server.Client.PostAsync($"/db/execute?tx={name}", """[["INSERT INTO t(a) VALUES (?)", "x"]]""")
+        );
         Assert.EndsWith(
             "\"values\":[[1]]}]}",
             await server.Client.GetAsync($"/db/query?q=SELECT+count(*)+FROM+t&tx={name}"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.EndsWith(
             "\"values\":[[0]]}]}",
             await server.Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Contains(
             "over HTTP POST /api/v1/transactions/commit",
             await server.Client.PostAsync($"/db/execute?tx={name}", """["COMMIT"]"""),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.StartsWith(
             "200 {\"index\":",
             await server.Client.PostAsync($"/api/v1/transactions/commit?tx={name}", ""),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.EndsWith(
             "\"values\":[[1]]}]}",
             await server.Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
         Assert.StartsWith(
             "410 the transaction has ended",
             await server.Client.PostAsync($"/api/v1/transactions/commit?tx={name}", ""),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.StartsWith(
             "400 tx names a transaction",
             await server.Client.GetAsync("/db/query?q=SELECT+1&tx=1"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Equal(
             """200 {"open":0,"oldest_seconds":0,"saved_bytes":0,"committed":1,"conflicts":0,"expired":0,"""
                 + "\"conflicts_by_table\":{}}",
-            await server.Client.GetAsync("/status?key=store.transactions"));
+            await server.Client.GetAsync("/status?key=store.transactions")
+        );
         Assert.Matches("\ngraft_transactions_committed_total\\{[^}]*\\} 1\n", await server.Client.GetAsync("/metrics"));
     }
 
@@ -59,20 +68,25 @@ public sealed class TransactionApiTests
         await first.Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
         string name = await BeginAsync(second);
         await second.Client.PostAsync(
-            $"/db/request?tx={name}", """["SELECT count(*) FROM t", "INSERT INTO t VALUES (1)"]""");
+            $"/db/request?tx={name}",
+            """["SELECT count(*) FROM t", "INSERT INTO t VALUES (1)"]"""
+        );
         await first.Client.PostAsync("/db/execute", """["INSERT INTO t VALUES (2)"]""");
 
         Assert.Equal(
             $"421 the transaction is open on {second.Server.Address}: send its requests there",
-            (await first.Client.GetAsync($"/db/query?q=SELECT+1&tx={name}")).Trim());
+            (await first.Client.GetAsync($"/db/query?q=SELECT+1&tx={name}")).Trim()
+        );
         Assert.StartsWith(
             "409 conflict: ",
             await second.Client.PostAsync($"/api/v1/transactions/commit?tx={name}", ""),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Contains(
             "\"conflicts_by_table\":{\"t\":1}",
             await second.Client.GetAsync("/status?key=store.transactions"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -82,18 +96,24 @@ public sealed class TransactionApiTests
         await server.Client.PostAsync("/db/execute", """["CREATE TABLE t(id INTEGER PRIMARY KEY)"]""");
         string name = await BeginAsync(server);
         await server.Client.PostAsync(
-            $"/db/execute?transaction&tx={name}", """["INSERT INTO t VALUES (1)", "INSERT INTO t VALUES (2)"]""");
+            $"/db/execute?transaction&tx={name}",
+            """["INSERT INTO t VALUES (1)", "INSERT INTO t VALUES (2)"]"""
+        );
 
         Assert.Equal(
             """200 {"results":[{"last_insert_id":3,"rows_affected":1},{"error":"UNIQUE constraint failed: t.id"}]}""",
             await server.Client.PostAsync(
-                $"/db/execute?transaction&tx={name}", """["INSERT INTO t VALUES (3)", "INSERT INTO t VALUES (1)"]"""));
+                $"/db/execute?transaction&tx={name}",
+                """["INSERT INTO t VALUES (3)", "INSERT INTO t VALUES (1)"]"""
+            )
+        );
 
         await server.Client.PostAsync($"/api/v1/transactions/commit?tx={name}", "");
         Assert.EndsWith(
             "\"values\":[[1],[2]]}]}",
             await server.Client.GetAsync("/db/query?q=SELECT+id+FROM+t"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
@@ -103,10 +123,13 @@ public sealed class TransactionApiTests
     public async Task An_NDJSON_result_is_unlimited_and_is_validated_at_commit()
     {
         await using SqliteServer server = await SqliteServer.StartAsync();
-        await server.Client.PostAsync("/db/execute", """
+        await server.Client.PostAsync(
+            "/db/execute",
+            """
             ["CREATE TABLE t(id INTEGER PRIMARY KEY, a)",
             "INSERT INTO t WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i+1 FROM n LIMIT 400) SELECT i, 1 FROM n"]
-            """);
+            """
+        );
         const string Read = "/db/query?format=ndjson&q=SELECT+id,a,printf('%25.*c',50000,'x')+FROM+t&tx=";
         (string first, string second) = (await BeginAsync(server), await BeginAsync(server));
 
@@ -122,11 +145,13 @@ public sealed class TransactionApiTests
         Assert.StartsWith(
             "200 ",
             await server.Client.PostAsync($"/api/v1/transactions/commit?tx={first}", ""),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.StartsWith(
             "409 conflict: ",
             await server.Client.PostAsync($"/api/v1/transactions/commit?tx={second}", ""),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -140,13 +165,16 @@ public sealed class TransactionApiTests
             "\"error\":\"UNIQUE constraint failed: t.id\"",
             await server.Client.PostAsync(
                 $"/db/execute?transaction&format=ndjson&tx={name}",
-                """["INSERT INTO t VALUES (3)", "INSERT INTO t VALUES (3)"]"""),
-            StringComparison.Ordinal);
+                """["INSERT INTO t VALUES (3)", "INSERT INTO t VALUES (3)"]"""
+            ),
+            StringComparison.Ordinal
+        );
 
         Assert.EndsWith(
             "\"values\":[[0]]}]}",
             await server.Client.GetAsync($"/db/query?q=SELECT+count(*)+FROM+t&tx={name}"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -156,27 +184,37 @@ public sealed class TransactionApiTests
         await server.Client.PostAsync("/db/execute", """["CREATE TABLE t(id INTEGER PRIMARY KEY)"]""");
 
         using HttpResponseMessage begun = await server.Client.SendAsync(
-            HttpMethod.Post, "/db/execute?tx=begin&idle=1m", """["INSERT INTO t VALUES (1)"]""");
+            HttpMethod.Post,
+            "/db/execute?tx=begin&idle=1m",
+            """["INSERT INTO t VALUES (1)"]"""
+        );
         string name = HttpCaller.Header(begun, "X-Graft-Transaction")!;
         Assert.Contains(
             "UNIQUE",
             await server.Client.PostAsync($"/db/execute?commit&tx={name}", """["INSERT INTO t VALUES (1)"]"""),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.EndsWith(
             "\"values\":[[0]]}]}",
             await server.Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.EndsWith(
             "\"values\":[[1]]}]}",
             await server.Client.GetAsync($"/db/query?commit&tx={name}&q=SELECT+count(*)+FROM+t"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
         Assert.StartsWith(
-            "410 ", await server.Client.GetAsync($"/db/query?q=SELECT+1&tx={name}"), StringComparison.Ordinal);
+            "410 ",
+            await server.Client.GetAsync($"/db/query?q=SELECT+1&tx={name}"),
+            StringComparison.Ordinal
+        );
         Assert.EndsWith(
             "\"values\":[[1]]}]}",
             await server.Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>Any web page can make a browser send a GET request.</summary>
@@ -189,32 +227,42 @@ public sealed class TransactionApiTests
         Assert.StartsWith(
             "405 tx=begin takes POST, not GET",
             await server.Client.GetAsync("/db/query?q=DROP+TABLE+t&tx=begin&commit"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
         Assert.EndsWith(
             "\"values\":[[0]]}]}",
             await server.Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task A_failed_request_does_not_leave_its_new_transaction_open()
     {
-        await using SqliteServer server = await SqliteServer.StartAsync(
-            configure: static options => options.ForeignKeys = true);
-        await server.Client.PostAsync("/db/execute", """
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
+            options.ForeignKeys = true
+        );
+        await server.Client.PostAsync(
+            "/db/execute",
+            """
             ["CREATE TABLE t(id INTEGER PRIMARY KEY, parent REFERENCES t DEFERRABLE INITIALLY DEFERRED)"]
-            """);
+            """
+        );
 
         using HttpResponseMessage refused = await server.Client.SendAsync(
-            HttpMethod.Post, "/db/execute?tx=begin&commit&idle=5m", """["INSERT INTO t VALUES (1, 2)"]""");
+            HttpMethod.Post,
+            "/db/execute?tx=begin&commit&idle=5m",
+            """["INSERT INTO t VALUES (1, 2)"]"""
+        );
 
         Assert.False(refused.IsSuccessStatusCode);
         Assert.Null(HttpCaller.Header(refused, "X-Graft-Transaction"));
         Assert.StartsWith(
             "200 {\"open\":0,",
             await server.Client.GetAsync("/status?key=store.transactions"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     private static async Task<string> BeginAsync(SqliteServer server)

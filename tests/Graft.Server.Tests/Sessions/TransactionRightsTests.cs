@@ -26,19 +26,25 @@ public sealed class TransactionRightsTests(SecuredServer cluster) : IClassFixtur
             HttpMethod.Post,
             $"/db/execute?{path}",
             """["INSERT INTO over_http VALUES (1)", "INSERT INTO over_http_2 VALUES (1)"]""",
-            headers: ada);
+            headers: ada
+        );
 
         Assert.StartsWith(
-            """200 {"results":[{"last_insert_id":1,"rows_affected":1},""", answer, StringComparison.Ordinal);
+            """200 {"results":[{"last_insert_id":1,"rows_affected":1},""",
+            answer,
+            StringComparison.Ordinal
+        );
         Assert.Contains(Lacks, answer, StringComparison.Ordinal);
         Assert.StartsWith(
             "410 ",
             await client.AskAsync(HttpMethod.Post, $"/db/execute?{path}", "[]", headers: SecuredServer.Basic("root")),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.StartsWith(
             "200 ",
             await client.AskAsync(HttpMethod.Post, $"/api/v1/transactions/commit?{path}", "", headers: ada),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -52,28 +58,36 @@ public sealed class TransactionRightsTests(SecuredServer cluster) : IClassFixtur
         Assert.StartsWith(
             "200 ",
             await client.AskAsync(
-                HttpMethod.Post, $"/db/execute?{path}", """["INSERT INTO taken VALUES (1)"]""", headers: bob),
-            StringComparison.Ordinal);
+                HttpMethod.Post,
+                $"/db/execute?{path}",
+                """["INSERT INTO taken VALUES (1)"]""",
+                headers: bob
+            ),
+            StringComparison.Ordinal
+        );
 
         await cluster.SetAsync("bob", "read:taken", "read:taken_2");
 
         Assert.StartsWith(
             "410 ",
             await client.AskAsync(HttpMethod.Post, $"/api/v1/transactions/commit?{path}", "", headers: bob),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         path = await BeginAsync();
         string count = $"/db/query?q=SELECT+count(*)+FROM+taken_2&{path}";
         Assert.EndsWith(
             "\"values\":[[0]]}]}",
             await client.AskAsync(HttpMethod.Get, count, null, headers: bob),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
         await cluster.SetAsync("bob", "read:taken");
 
         Assert.StartsWith(
             "409 the permissions of bob have changed",
             await client.AskAsync(HttpMethod.Get, count, null, headers: bob),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
         async Task<string> BeginAsync()
         {
@@ -86,19 +100,19 @@ public sealed class TransactionRightsTests(SecuredServer cluster) : IClassFixtur
     public async Task Permissions_are_enforced_over_the_client_protocol()
     {
         await MakeAsync("by_client");
-        await using var client = new GraftClient(new ClientOptions
-        {
-            Seeds = [cluster.First.Server.Address],
-            Credential = SecuredServer.LoginOf("ada"),
-        });
+        await using var client = new GraftClient(
+            new ClientOptions { Seeds = [cluster.First.Server.Address], Credential = SecuredServer.LoginOf("ada") }
+        );
         await using SqlTransaction transaction = await SqlTransaction.BeginAsync(
             (query, consistency, cancellation) => client.QueryAsync(query, consistency, default, cancellation),
             (command, cancellation) => client.WriteAsync(command, default, cancellation),
-            cancellation: Cancellation);
+            cancellation: Cancellation
+        );
 
         SqlAnswer answer = await transaction.ExecuteAsync(
             new SqlRequest([new("INSERT INTO by_client VALUES (1)"), new("INSERT INTO by_client_2 VALUES (1)")]),
-            Cancellation);
+            Cancellation
+        );
 
         Assert.IsType<SqlChange>(answer.Results[0]);
         Assert.Contains(Lacks, answer.FirstFailure!.Message, StringComparison.Ordinal);
@@ -121,19 +135,24 @@ public sealed class TransactionRightsTests(SecuredServer cluster) : IClassFixtur
         Assert.StartsWith(
             "409 ",
             await client.AskAsync(HttpMethod.Post, $"/api/v1/transactions/commit?{path}", "", headers: root),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
         const string Status = "/status?key=store.transactions.conflicts_by_table";
         Assert.Contains(
             "\"secret\":1",
             await client.AskAsync(HttpMethod.Get, Status, null, headers: root),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         (string, string) bob = SecuredServer.Basic("bob");
         string told = await client.AskAsync(HttpMethod.Get, Status, null, headers: bob);
         Assert.Contains("\"others\":", told, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", told, StringComparison.Ordinal);
         Assert.DoesNotContain(
-            "secret", await client.AskAsync(HttpMethod.Get, "/metrics", null, headers: bob), StringComparison.Ordinal);
+            "secret",
+            await client.AskAsync(HttpMethod.Get, "/metrics", null, headers: bob),
+            StringComparison.Ordinal
+        );
     }
 
     private async Task MakeAsync(string table)
@@ -144,6 +163,7 @@ public sealed class TransactionRightsTests(SecuredServer cluster) : IClassFixtur
             HttpMethod.Post,
             "/db/execute",
             $"""["CREATE TABLE {table}(a)", "CREATE TABLE {table}_2(a)"]""",
-            headers: SecuredServer.Basic("root"));
+            headers: SecuredServer.Basic("root")
+        );
     }
 }

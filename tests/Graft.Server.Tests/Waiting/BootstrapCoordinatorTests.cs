@@ -23,20 +23,41 @@ public sealed class BootstrapCoordinatorTests
                 var random = new SeededRandom(seed);
                 var network = new MemoryNetwork();
                 List<string> founders = [];
-                await Task.WhenAll(Three.Select(address => StartAsync(address, isToFound: address.Host == "b" || random.Next(0, 1) == 1)));
+                await Task.WhenAll(
+                    Three.Select(address =>
+                        StartAsync(address, isToFound: address.Host == "b" || random.Next(0, 1) == 1)
+                    )
+                );
 
                 Assert.True(founders.Count == 1, $"Seed {seed}: {string.Join(", ", founders)} have founded a cluster.");
 
                 async Task StartAsync(NodeAddress address, bool isToFound)
                 {
-                    await Task.Delay(TimeSpan.FromMilliseconds(random.Next(0, 500)), world.Time, TestContext.Current.CancellationToken);
-                    if (await Room(network, world, address, Three, isToFound).WaitAsync(TestContext.Current.CancellationToken) is null)
+                    await Task.Delay(
+                        TimeSpan.FromMilliseconds(random.Next(0, 500)),
+                        world.Time,
+                        TestContext.Current.CancellationToken
+                    );
+                    if (
+                        await Room(network, world, address, Three, isToFound)
+                            .WaitAsync(TestContext.Current.CancellationToken)
+                        is null
+                    )
                     {
                         founders.Add(address.Host);
 
                         // Simulate the duration of a first start, during which the address does not respond.
-                        await Task.Delay(TimeSpan.FromMilliseconds(random.Next(0, 500)), world.Time, TestContext.Current.CancellationToken);
-                        await KnownMember.ListenAsync(network.At(address.Host), address, world.Time, new KnownMember(new ClusterId(5)));
+                        await Task.Delay(
+                            TimeSpan.FromMilliseconds(random.Next(0, 500)),
+                            world.Time,
+                            TestContext.Current.CancellationToken
+                        );
+                        await KnownMember.ListenAsync(
+                            network.At(address.Host),
+                            address,
+                            world.Time,
+                            new KnownMember(new ClusterId(5))
+                        );
                     }
                 }
             });
@@ -44,65 +65,126 @@ public sealed class BootstrapCoordinatorTests
     }
 
     [Fact]
-    public void An_unreachable_peer_blocks_bootstrap_indefinitely() => WorldContext.Run(1, async world =>
-    {
-        var network = new MemoryNetwork();
-        Task<NodeAddress?> first = Room(network, world, Three[0], Three, isToFound: true).WaitAsync(TestContext.Current.CancellationToken);
-        Task<NodeAddress?> second = Room(network, world, Three[1], Three, isToFound: false).WaitAsync(TestContext.Current.CancellationToken);
-        await Task.Delay(TimeSpan.FromMinutes(10), world.Time, TestContext.Current.CancellationToken);
+    public void An_unreachable_peer_blocks_bootstrap_indefinitely() =>
+        WorldContext.Run(
+            1,
+            async world =>
+            {
+                var network = new MemoryNetwork();
+                Task<NodeAddress?> first = Room(network, world, Three[0], Three, isToFound: true)
+                    .WaitAsync(TestContext.Current.CancellationToken);
+                Task<NodeAddress?> second = Room(network, world, Three[1], Three, isToFound: false)
+                    .WaitAsync(TestContext.Current.CancellationToken);
+                await Task.Delay(TimeSpan.FromMinutes(10), world.Time, TestContext.Current.CancellationToken);
 
-        Assert.False(first.IsCompleted || second.IsCompleted);
+                Assert.False(first.IsCompleted || second.IsCompleted);
 
-        await using Endpoint member = await KnownMember.ListenAsync(network.At("c"), Three[2], world.Time, new KnownMember(new ClusterId(5)));
-        Assert.Equal([Three[2], Three[2]], await Task.WhenAll(first, second));
-    }, limit: TimeSpan.FromHours(1));
-
-    [Fact]
-    public void A_node_waits_for_a_leaderless_cluster_instead_of_bootstrapping() => WorldContext.Run(1, async world =>
-    {
-        var network = new MemoryNetwork();
-        List<string> said = [];
-        Task<NodeAddress?> waits = Room(network, world, Three[0], Three[..2], isToFound: true, said.Add).WaitAsync(TestContext.Current.CancellationToken);
-        await using (await KnownMember.ListenAsync(network.At("b"), Three[1], world.Time, new KnownMember(new ClusterId(5), isLed: false)))
-        {
-            await Task.Delay(TimeSpan.FromMinutes(10), world.Time, TestContext.Current.CancellationToken);
-            Assert.False(waits.IsCompleted);
-            Assert.Contains("b:1 belongs to cluster c5, which nobody leads now.", said[^1], StringComparison.Ordinal);
-        }
-
-        await using Endpoint led = await KnownMember.ListenAsync(network.At("b"), Three[1], world.Time, new KnownMember(new ClusterId(5)));
-        Assert.Equal(Three[1], await waits);
-    }, limit: TimeSpan.FromHours(1));
+                await using Endpoint member = await KnownMember.ListenAsync(
+                    network.At("c"),
+                    Three[2],
+                    world.Time,
+                    new KnownMember(new ClusterId(5))
+                );
+                Assert.Equal([Three[2], Three[2]], await Task.WhenAll(first, second));
+            },
+            limit: TimeSpan.FromHours(1)
+        );
 
     [Fact]
-    public void A_node_joins_an_unlisted_member_that_dials_it() => WorldContext.Run(1, async world =>
-    {
-        var network = new MemoryNetwork();
-        Task<NodeAddress?> waits = Room(network, world, Three[0], [], isToFound: false).WaitAsync(TestContext.Current.CancellationToken);
-        await using Endpoint member = await KnownMember.ListenAsync(network.At("c"), Three[2], world.Time, new KnownMember(new ClusterId(5)));
-        await Task.Delay(TimeSpan.FromMinutes(10), world.Time, TestContext.Current.CancellationToken);
-        Assert.False(waits.IsCompleted);
+    public void A_node_waits_for_a_leaderless_cluster_instead_of_bootstrapping() =>
+        WorldContext.Run(
+            1,
+            async world =>
+            {
+                var network = new MemoryNetwork();
+                List<string> said = [];
+                Task<NodeAddress?> waits = Room(network, world, Three[0], Three[..2], isToFound: true, said.Add)
+                    .WaitAsync(TestContext.Current.CancellationToken);
+                await using (
+                    await KnownMember.ListenAsync(
+                        network.At("b"),
+                        Three[1],
+                        world.Time,
+                        new KnownMember(new ClusterId(5), isLed: false)
+                    )
+                )
+                {
+                    await Task.Delay(TimeSpan.FromMinutes(10), world.Time, TestContext.Current.CancellationToken);
+                    Assert.False(waits.IsCompleted);
+                    Assert.Contains(
+                        "b:1 belongs to cluster c5, which nobody leads now.",
+                        said[^1],
+                        StringComparison.Ordinal
+                    );
+                }
 
-        // The member dials the node that had this address and lost its disk.
-        member.Peer(new NodeId(3), Three[0]);
-
-        Assert.Equal(Three[2], await waits);
-    }, limit: TimeSpan.FromHours(1));
+                await using Endpoint led = await KnownMember.ListenAsync(
+                    network.At("b"),
+                    Three[1],
+                    world.Time,
+                    new KnownMember(new ClusterId(5))
+                );
+                Assert.Equal(Three[1], await waits);
+            },
+            limit: TimeSpan.FromHours(1)
+        );
 
     [Fact]
-    public void A_refusal_from_an_unlisted_caller_does_not_abort_startup() => WorldContext.Run(1, async world =>
-    {
-        var network = new MemoryNetwork();
-        Task<NodeAddress?> waits = Room(network, world, Three[0], Three[..2], isToFound: false).WaitAsync(TestContext.Current.CancellationToken);
-        var refusal = new HelloRefusal(RefusalCode.Unauthorized, 0, 0, "This cluster has another secret.");
-        await using Endpoint stranger = await KnownMember.ListenAsync(network.At("c"), Three[2], world.Time, new KnownMember(new ClusterId(6), refusal: refusal));
-        stranger.Peer(new NodeId(3), Three[0]);
-        await Task.Delay(TimeSpan.FromMinutes(10), world.Time, TestContext.Current.CancellationToken);
-        Assert.False(waits.IsCompleted);
+    public void A_node_joins_an_unlisted_member_that_dials_it() =>
+        WorldContext.Run(
+            1,
+            async world =>
+            {
+                var network = new MemoryNetwork();
+                Task<NodeAddress?> waits = Room(network, world, Three[0], [], isToFound: false)
+                    .WaitAsync(TestContext.Current.CancellationToken);
+                await using Endpoint member = await KnownMember.ListenAsync(
+                    network.At("c"),
+                    Three[2],
+                    world.Time,
+                    new KnownMember(new ClusterId(5))
+                );
+                await Task.Delay(TimeSpan.FromMinutes(10), world.Time, TestContext.Current.CancellationToken);
+                Assert.False(waits.IsCompleted);
 
-        await using Endpoint member = await KnownMember.ListenAsync(network.At("b"), Three[1], world.Time, new KnownMember(new ClusterId(5)));
-        Assert.Equal(Three[1], await waits);
-    }, limit: TimeSpan.FromHours(1));
+                // The member dials the node that had this address and lost its disk.
+                member.Peer(new NodeId(3), Three[0]);
+
+                Assert.Equal(Three[2], await waits);
+            },
+            limit: TimeSpan.FromHours(1)
+        );
+
+    [Fact]
+    public void A_refusal_from_an_unlisted_caller_does_not_abort_startup() =>
+        WorldContext.Run(
+            1,
+            async world =>
+            {
+                var network = new MemoryNetwork();
+                Task<NodeAddress?> waits = Room(network, world, Three[0], Three[..2], isToFound: false)
+                    .WaitAsync(TestContext.Current.CancellationToken);
+                var refusal = new HelloRefusal(RefusalCode.Unauthorized, 0, 0, "This cluster has another secret.");
+                await using Endpoint stranger = await KnownMember.ListenAsync(
+                    network.At("c"),
+                    Three[2],
+                    world.Time,
+                    new KnownMember(new ClusterId(6), refusal: refusal)
+                );
+                stranger.Peer(new NodeId(3), Three[0]);
+                await Task.Delay(TimeSpan.FromMinutes(10), world.Time, TestContext.Current.CancellationToken);
+                Assert.False(waits.IsCompleted);
+
+                await using Endpoint member = await KnownMember.ListenAsync(
+                    network.At("b"),
+                    Three[1],
+                    world.Time,
+                    new KnownMember(new ClusterId(5))
+                );
+                Assert.Equal(Three[1], await waits);
+            },
+            limit: TimeSpan.FromHours(1)
+        );
 
     /// <summary>
     /// Otherwise a non-member could relay the node's handshake to a member and be accepted as a node.
@@ -112,95 +194,136 @@ public sealed class BootstrapCoordinatorTests
     {
         string file = Path.GetTempFileName();
         File.WriteAllText(file, new string('s', 40));
-        WorldContext.Run(1, async world =>
-        {
-            var network = new MemoryNetwork();
-            var desk =
-                new NodeAuthenticator(new SecretFile(file, world.Time), static () => AccountList.Empty, world.Time);
-            Task<NodeAddress?> waits = Room(network, world, Three[0], [], isToFound: false, desk: desk)
-                .WaitAsync(TestContext.Current.CancellationToken);
-
-            // The non-member advertises an address from which it relays everything to a member.
-            await using IListener listener =
-                await network.At("b").ListenAsync(Three[1], TestContext.Current.CancellationToken);
-            int relayed = 0;
-            Task relaying = RelayAsync();
-            var invitation = new CallConnectionOptions { Cluster = new ClusterId(5), Advertised = Three[1] };
-            await Assert.ThrowsAsync<HelloRefusedException>(async () => await CallConnection.OpenAsync(
-                invitation, network.At("x"), Three[0], world.Time, TestContext.Current.CancellationToken));
-            var member = new KnownMember(new ClusterId(5), guard: desk);
-            await using Endpoint real = await KnownMember.ListenAsync(network.At("c"), Three[2], world.Time, member);
-            await Task.Delay(TimeSpan.FromMinutes(1), world.Time, TestContext.Current.CancellationToken);
-            Assert.False(waits.IsCompleted);
-            Assert.True(relayed > 0, "The node has never dialed the stranger.");
-
-            real.Peer(new NodeId(3), Three[0]);
-
-            Assert.Equal(Three[2], await waits);
-            await listener.DisposeAsync();
-            await relaying;
-
-            async Task RelayAsync()
+        WorldContext.Run(
+            1,
+            async world =>
             {
-                while (await listener.AcceptAsync(TestContext.Current.CancellationToken) is { } dialed)
+                var network = new MemoryNetwork();
+                var desk = new NodeAuthenticator(
+                    new SecretFile(file, world.Time),
+                    static () => AccountList.Empty,
+                    world.Time
+                );
+                Task<NodeAddress?> waits = Room(network, world, Three[0], [], isToFound: false, desk: desk)
+                    .WaitAsync(TestContext.Current.CancellationToken);
+
+                // The non-member advertises an address from which it relays everything to a member.
+                await using IListener listener = await network
+                    .At("b")
+                    .ListenAsync(Three[1], TestContext.Current.CancellationToken);
+                int relayed = 0;
+                Task relaying = RelayAsync();
+                var invitation = new CallConnectionOptions { Cluster = new ClusterId(5), Advertised = Three[1] };
+                await Assert.ThrowsAsync<HelloRefusedException>(async () =>
+                    await CallConnection.OpenAsync(
+                        invitation,
+                        network.At("x"),
+                        Three[0],
+                        world.Time,
+                        TestContext.Current.CancellationToken
+                    )
+                );
+                var member = new KnownMember(new ClusterId(5), guard: desk);
+                await using Endpoint real = await KnownMember.ListenAsync(
+                    network.At("c"),
+                    Three[2],
+                    world.Time,
+                    member
+                );
+                await Task.Delay(TimeSpan.FromMinutes(1), world.Time, TestContext.Current.CancellationToken);
+                Assert.False(waits.IsCompleted);
+                Assert.True(relayed > 0, "The node has never dialed the stranger.");
+
+                real.Peer(new NodeId(3), Three[0]);
+
+                Assert.Equal(Three[2], await waits);
+                await listener.DisposeAsync();
+                await relaying;
+
+                async Task RelayAsync()
                 {
-                    relayed++;
-                    await using IConnection passed =
-                        await network.At("b").ConnectAsync(Three[2], TestContext.Current.CancellationToken);
-                    Task back = PassAsync(passed.Input, dialed.Output);
-                    await Record.ExceptionAsync(() => PassAsync(dialed.Input, passed.Output));
-                    passed.Abort();
-                    await Record.ExceptionAsync(() => back);
-                    await dialed.DisposeAsync();
+                    while (await listener.AcceptAsync(TestContext.Current.CancellationToken) is { } dialed)
+                    {
+                        relayed++;
+                        await using IConnection passed = await network
+                            .At("b")
+                            .ConnectAsync(Three[2], TestContext.Current.CancellationToken);
+                        Task back = PassAsync(passed.Input, dialed.Output);
+                        await Record.ExceptionAsync(() => PassAsync(dialed.Input, passed.Output));
+                        passed.Abort();
+                        await Record.ExceptionAsync(() => back);
+                        await dialed.DisposeAsync();
+                    }
                 }
-            }
-        }, limit: TimeSpan.FromHours(1));
+            },
+            limit: TimeSpan.FromHours(1)
+        );
         File.Delete(file);
     }
 
     [Fact]
-    public void Without_a_secret_a_caller_is_joined_once_all_named_nodes_answer() => WorldContext.Run(1, async world =>
-    {
-        var network = new MemoryNetwork();
-        List<string> said = [];
-        Task<NodeAddress?> waits = Room(network, world, Three[0], Three[..2], isToFound: false, said.Add)
-            .WaitAsync(TestContext.Current.CancellationToken);
-        var other = new KnownMember(new ClusterId(6));
-        await using Endpoint caller = await KnownMember.ListenAsync(network.At("c"), Three[2], world.Time, other);
-        caller.Peer(new NodeId(3), Three[0]);
-        await Task.Delay(TimeSpan.FromMinutes(10), world.Time, TestContext.Current.CancellationToken);
-        Assert.False(waits.IsCompleted);
-        Assert.Contains("c:1 of cluster c6 looks for a node here.", said[^1], StringComparison.Ordinal);
+    public void Without_a_secret_a_caller_is_joined_once_all_named_nodes_answer() =>
+        WorldContext.Run(
+            1,
+            async world =>
+            {
+                var network = new MemoryNetwork();
+                List<string> said = [];
+                Task<NodeAddress?> waits = Room(network, world, Three[0], Three[..2], isToFound: false, said.Add)
+                    .WaitAsync(TestContext.Current.CancellationToken);
+                var other = new KnownMember(new ClusterId(6));
+                await using Endpoint caller = await KnownMember.ListenAsync(
+                    network.At("c"),
+                    Three[2],
+                    world.Time,
+                    other
+                );
+                caller.Peer(new NodeId(3), Three[0]);
+                await Task.Delay(TimeSpan.FromMinutes(10), world.Time, TestContext.Current.CancellationToken);
+                Assert.False(waits.IsCompleted);
+                Assert.Contains("c:1 of cluster c6 looks for a node here.", said[^1], StringComparison.Ordinal);
 
-        // The second node has no data either, so no configured node knows of another cluster.
-        Task<NodeAddress?> second = Room(network, world, Three[1], Three[..2], isToFound: false)
-            .WaitAsync(TestContext.Current.CancellationToken);
-        Assert.Equal(Three[2], await waits);
-        Assert.False(second.IsCompleted);
-    }, limit: TimeSpan.FromHours(1));
+                // The second node has no data either, so no configured node knows of another cluster.
+                Task<NodeAddress?> second = Room(network, world, Three[1], Three[..2], isToFound: false)
+                    .WaitAsync(TestContext.Current.CancellationToken);
+                Assert.Equal(Three[2], await waits);
+                Assert.False(second.IsCompleted);
+            },
+            limit: TimeSpan.FromHours(1)
+        );
 
     [Fact]
     public void Nodes_of_earlier_releases_are_told_to_ask_again() => WorldContext.Run(1, async world =>
-    {
-        var network = new MemoryNetwork();
-        using var stop = new CancellationTokenSource();
-        Task<NodeAddress?> waits = Room(network, world, Three[0], [], isToFound: false).WaitAsync(stop.Token);
+        {
+            var network = new MemoryNetwork();
+            using var stop = new CancellationTokenSource();
+            Task<NodeAddress?> waits = Room(network, world, Three[0], [], isToFound: false).WaitAsync(stop.Token);
 
-        // Earlier releases probe for a cluster this way, and would mistake a successful handshake for having found one.
-        HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(async () =>
-            await CallConnection.OpenAsync(new CallConnectionOptions(), network.At("b"), Three[0], world.Time, TestContext.Current.CancellationToken));
+            // Earlier releases probe for a cluster this way, and would mistake a successful handshake for having found one.
+            HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(async () =>
+                await CallConnection.OpenAsync(
+                    new CallConnectionOptions(),
+                    network.At("b"),
+                    Three[0],
+                    world.Time,
+                    TestContext.Current.CancellationToken
+                )
+            );
 
-        Assert.True(refused.Refusal.IsPassing);
-        Cancel(stop);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waits);
-    });
+            Assert.True(refused.Refusal.IsPassing);
+            Cancel(stop);
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waits);
+        });
 
     [Fact]
     public void Messages_round_trip_and_malformed_ones_are_rejected()
     {
         var call = new WaitingCall(ShallFound: true, [.. Three]);
         Assert.True(WaitingCall.TryRead(call.Encode(), out WaitingCall read));
-        Assert.Equal((call.ShallFound, string.Join(' ', call.Others)), (read.ShallFound, string.Join(' ', read.Others)));
+        Assert.Equal(
+            (call.ShallFound, string.Join(' ', call.Others)),
+            (read.ShallFound, string.Join(' ', read.Others))
+        );
         Assert.False(WaitingCall.TryRead(call.Encode().AsSpan()[..^1], out _));
         Assert.False(WaitingCall.TryRead([2, 0], out _));
 
@@ -234,14 +357,24 @@ public sealed class BootstrapCoordinatorTests
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
     private static BootstrapCoordinator Room(
-        MemoryNetwork network, WorldContext world, NodeAddress address, NodeAddress[] named, bool isToFound,
-        Action<string>? tell = null, NodeAuthenticator? desk = null) =>
+        MemoryNetwork network,
+        WorldContext world,
+        NodeAddress address,
+        NodeAddress[] named,
+        bool isToFound,
+        Action<string>? tell = null,
+        NodeAuthenticator? desk = null
+    ) =>
         new(
             network.At(address.Host),
             desk ?? new NodeAuthenticator(null, static () => AccountList.Empty, world.Time),
             world.Time,
-            tell ?? (static _ => { }))
+            tell ?? (static _ => { })
+        )
         {
-            Address = address, Join = named, ShouldBootstrap = isToFound, InstanceId = address.Host[0],
+            Address = address,
+            Join = named,
+            ShouldBootstrap = isToFound,
+            InstanceId = address.Host[0],
         };
 }

@@ -16,34 +16,39 @@ public sealed class FirstStartTests
 
     [Fact]
     public void An_interrupted_join_resumes_despite_the_bootstrap_option() => WorldContext.Run(1, async world =>
-    {
-        var disk = new MemoryDisk();
-        var network = new MemoryNetwork();
-        await using Endpoint member = await KnownMember.ListenAsync(network.At("b"), Member, world.Time, new KnownMember(new ClusterId(5)));
-        NodeOptions joining = await DecideAsync(disk, network, world, isToFound: true, Own, Member);
-        Assert.Equal((false, "b:1 a:1"), (joining.Found, string.Join(' ', joining.Join)));
+        {
+            var disk = new MemoryDisk();
+            var network = new MemoryNetwork();
+            await using Endpoint member = await KnownMember.ListenAsync(
+                network.At("b"),
+                Member,
+                world.Time,
+                new KnownMember(new ClusterId(5))
+            );
+            NodeOptions joining = await DecideAsync(disk, network, world, isToFound: true, Own, Member);
+            Assert.Equal((false, "b:1 a:1"), (joining.Found, string.Join(' ', joining.Join)));
 
-        BeBorn(disk);
-        NodeOptions again = await DecideAsync(disk, network, world, isToFound: true);
+            BeBorn(disk);
+            NodeOptions again = await DecideAsync(disk, network, world, isToFound: true);
 
-        Assert.Equal((false, "b:1 a:1"), (again.Found, string.Join(' ', again.Join)));
-    });
+            Assert.Equal((false, "b:1 a:1"), (again.Found, string.Join(' ', again.Join)));
+        });
 
     [Fact]
     public void An_interrupted_bootstrap_resumes_until_it_has_completed() => WorldContext.Run(1, async world =>
-    {
-        var disk = new MemoryDisk();
-        var network = new MemoryNetwork();
-        Assert.True((await DecideAsync(disk, network, world, isToFound: true, Own)).Found);
+        {
+            var disk = new MemoryDisk();
+            var network = new MemoryNetwork();
+            Assert.True((await DecideAsync(disk, network, world, isToFound: true, Own)).Found);
 
-        BeBorn(disk);
-        NodeOptions again = await DecideAsync(disk, network, world, isToFound: false, Own, Member);
-        Assert.Equal((true, 0), (again.Found, again.Join.Count));
+            BeBorn(disk);
+            NodeOptions again = await DecideAsync(disk, network, world, isToFound: false, Own, Member);
+            Assert.Equal((true, 0), (again.Found, again.Join.Count));
 
-        new FirstStart(disk).End();
-        NodeOptions later = await DecideAsync(disk, network, world, isToFound: true, Own, Member);
-        Assert.Equal((false, 2), (later.Found, later.Join.Count));
-    });
+            new FirstStart(disk).End();
+            NodeOptions later = await DecideAsync(disk, network, world, isToFound: true, Own, Member);
+            Assert.Equal((false, 2), (later.Found, later.Join.Count));
+        });
 
     [Fact]
     public void A_refused_bootstrap_is_remembered_across_restarts()
@@ -58,13 +63,27 @@ public sealed class FirstStartTests
 
     private static void BeBorn(MemoryDisk disk) => disk.Open("identity", DiskAccess.Create).Dispose();
 
-    private static async Task<NodeOptions> DecideAsync(MemoryDisk disk, MemoryNetwork network, WorldContext world, bool isToFound, params NodeAddress[] named)
+    private static async Task<NodeOptions> DecideAsync(
+        MemoryDisk disk,
+        MemoryNetwork network,
+        WorldContext world,
+        bool isToFound,
+        params NodeAddress[] named
+    )
     {
         var node = new NodeOptions { Found = isToFound };
         Array.ForEach(named, node.Join.Add);
-        var room = new BootstrapCoordinator(network.At("a"), new NodeAuthenticator(null, static () => AccountList.Empty, world.Time), world.Time, static _ => { })
+        var room = new BootstrapCoordinator(
+            network.At("a"),
+            new NodeAuthenticator(null, static () => AccountList.Empty, world.Time),
+            world.Time,
+            static _ => { }
+        )
         {
-            Address = Own, Join = named, ShouldBootstrap = isToFound, InstanceId = 1,
+            Address = Own,
+            Join = named,
+            ShouldBootstrap = isToFound,
+            InstanceId = 1,
         };
         await new FirstStart(disk).DecideAsync(room, node, beforeJoin: null, TestContext.Current.CancellationToken);
         return node;

@@ -10,16 +10,36 @@ namespace Graft.Server.Tests;
 /// <param name="refusal">The refusal sent to every caller, or null to accept callers.</param>
 /// <param name="guard">Authenticates callers, or null for no authentication.</param>
 internal sealed class KnownMember(
-    ClusterId cluster, bool isLed = true, HelloRefusal? refusal = null, INodeGuard? guard = null) : IEndpointHost
+    ClusterId cluster,
+    bool isLed = true,
+    HelloRefusal? refusal = null,
+    INodeGuard? guard = null
+) : IEndpointHost
 {
     private static readonly NodeId Id = new(7);
 
     ClusterId IHelloPolicy.Cluster => cluster;
 
     /// <summary>Listens at an address until the returned endpoint is disposed.</summary>
-    internal static async Task<Endpoint> ListenAsync(INetwork network, NodeAddress address, TimeProvider time, KnownMember member)
+    internal static async Task<Endpoint> ListenAsync(
+        INetwork network,
+        NodeAddress address,
+        TimeProvider time,
+        KnownMember member
+    )
     {
-        var endpoint = new Endpoint(new EndpointOptions { Node = Id, Incarnation = new Incarnation(1), Listen = address }, network, time, new SeededRandom(1), member);
+        var endpoint = new Endpoint(
+            new EndpointOptions
+            {
+                Node = Id,
+                Incarnation = new Incarnation(1),
+                Listen = address,
+            },
+            network,
+            time,
+            new SeededRandom(1),
+            member
+        );
         await endpoint.StartAsync(TestContext.Current.CancellationToken);
         return endpoint;
     }
@@ -30,28 +50,33 @@ internal sealed class KnownMember(
 
     HelloRefusal? IHelloPolicy.Judge(Hello hello, IReadOnlyList<string> peerNames) => refusal ?? guard?.Judge(hello);
 
-    ValueTask<CallReply> IEndpointHost.ServeAsync(CallRequest request, CancellationToken cancellation) => new(new CallReply(
-        ReplyStatus.Done, new GroupInfo(new Term(1), isLed ? Id : null, new LogIndex(1), new LogIndex(1), Membership.Of([new Member(Id, MemberRole.Voter)]), ImmutableArray<(NodeId, string)>.Empty).Encode()));
+    ValueTask<CallReply> IEndpointHost.ServeAsync(CallRequest request, CancellationToken cancellation) =>
+        new(
+            new CallReply(
+                ReplyStatus.Done,
+                new GroupInfo(
+                    new Term(1),
+                    isLed ? Id : null,
+                    new LogIndex(1),
+                    new LogIndex(1),
+                    Membership.Of([new Member(Id, MemberRole.Voter)]),
+                    ImmutableArray<(NodeId, string)>.Empty
+                ).Encode()
+            )
+        );
 
     void IEndpointHost.Received(PeerMessage message) => message.Release();
 
-    void IEndpointHost.PeerConnected(NodeId node, Welcome welcome)
-    {
-    }
+    void IEndpointHost.PeerConnected(NodeId node, Welcome welcome) { }
 
-    void IEndpointHost.PeerLost(NodeId node, string why)
-    {
-    }
+    void IEndpointHost.PeerLost(NodeId node, string why) { }
 
-    void IEndpointHost.PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised)
-    {
-    }
+    void IEndpointHost.PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised) { }
 
     ISnapshotSource? IEndpointHost.FindSnapshot(GroupId group, EntryId last, NodeId asker) => null;
 
-    void IEndpointHost.Happened(in NetworkEvent what)
-    {
-    }
+    void IEndpointHost.Happened(in NetworkEvent what) { }
 
-    void IEndpointHost.Faulted(Exception exception) => throw new InvalidOperationException("The endpoint of a member failed.", exception);
+    void IEndpointHost.Faulted(Exception exception) =>
+        throw new InvalidOperationException("The endpoint of a member failed.", exception);
 }

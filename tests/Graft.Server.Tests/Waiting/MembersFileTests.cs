@@ -46,18 +46,24 @@ public sealed class MembersFileTests : IDisposable
     {
         string b = Path.Join(_root, "b");
         await using SqliteServer first = await SqliteServer.StartAsync(
-            directory: Path.Join(_root, "a"), configure: TestServer.BeCalm);
+            directory: Path.Join(_root, "a"),
+            configure: TestServer.BeCalm
+        );
         await using (SqliteServer second = await SqliteServer.StartAsync(first, b))
         {
             MembersFile found = MembersFile.FindCluster(Path.Join(_root, "a"), first.Server.Address)!;
             Assert.Equal(first.Server.Node.Cluster.ToString(), found.Cluster);
             Assert.Equal(
                 [second.Server.Address, first.Server.Address],
-                found.Members.Select(static member => member.Address));
+                found.Members.Select(static member => member.Address)
+            );
 
-            await first.Server.Node.Group().Roster.ChangeAsync(
-                new MembersRequest(MembershipChange.None.Remove(second.Server.Node.Id)),
-                cancellation: TestContext.Current.CancellationToken);
+            await first
+                .Server.Node.Group()
+                .Roster.ChangeAsync(
+                    new MembersRequest(MembershipChange.None.Remove(second.Server.Node.Id)),
+                    cancellation: TestContext.Current.CancellationToken
+                );
             await second.Server.Node.Removed;
         }
 

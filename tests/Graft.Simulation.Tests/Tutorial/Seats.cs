@@ -12,7 +12,9 @@ internal sealed class Seats : IStateMachine<Reserve, string>
     public int Taken => _guests.Count;
 
     public string Apply(Reserve command, AppliedAt at) =>
-        _guests.TryAdd(command.Seat, command.Guest) ? $"{command.Seat} is yours" : $"{command.Seat} is {_guests[command.Seat]}'s";
+        _guests.TryAdd(command.Seat, command.Guest)
+            ? $"{command.Seat} is yours"
+            : $"{command.Seat} is {_guests[command.Seat]}'s";
 
     public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, _guests);
 

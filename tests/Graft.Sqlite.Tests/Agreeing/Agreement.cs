@@ -12,7 +12,8 @@ internal static class Agreement
 {
     /// <summary>Runs each SQL string as a separate request.</summary>
     /// <returns>The results, formatted by <see cref="TestDatabase.Text(SqlAnswer)"/>.</returns>
-    internal static Task<string[]> OfAsync(params string[] script) => OfAsync([.. script.Select(static sql => TestDatabase.Request(sql))]);
+    internal static Task<string[]> OfAsync(params string[] script) =>
+        OfAsync([.. script.Select(static sql => TestDatabase.Request(sql))]);
 
     /// <summary>
     /// Runs requests (a) one per batch, (b) in a single batch, (c) in random batches with a reopen and replay, (d) on a
@@ -27,7 +28,10 @@ internal static class Agreement
     internal static async Task<string[]> OfAsync(SqlRequest[] script, ulong seed = 1, bool likePlain = true)
     {
         var random = new SeededRandom(seed);
-        ReadOnlyMemory<byte>[] commands = [.. script.Select(static request => (ReadOnlyMemory<byte>)SqlWire.Encode(request))];
+        ReadOnlyMemory<byte>[] commands =
+        [
+            .. script.Select(static request => (ReadOnlyMemory<byte>)SqlWire.Encode(request)),
+        ];
         ReadOnlyMemory<byte>[] answers = new ReadOnlyMemory<byte>[commands.Length];
         int middle = random.Next(0, commands.Length);
 
@@ -88,10 +92,17 @@ internal static class Agreement
         return Texts(answers);
     }
 
-    private static string[] Texts(ReadOnlyMemory<byte>[] answers) => [.. answers.Select(static answer => TestDatabase.Text(SqlWire.DecodeAnswer(answer)))];
+    private static string[] Texts(ReadOnlyMemory<byte>[] answers) =>
+        [.. answers.Select(static answer => TestDatabase.Text(SqlWire.DecodeAnswer(answer)))];
 
     private static async Task RunAsync(
-        TestDatabase database, ReadOnlyMemory<byte>[] commands, ReadOnlyMemory<byte>[] answers, int from, int end, Func<int> batchMax)
+        TestDatabase database,
+        ReadOnlyMemory<byte>[] commands,
+        ReadOnlyMemory<byte>[] answers,
+        int from,
+        int end,
+        Func<int> batchMax
+    )
     {
         while (from < end)
         {
@@ -100,7 +111,10 @@ internal static class Agreement
             // Requests that roll back a whole batch may share one here. The node avoids that, but correctness must not
             // depend on it.
             int alone = Array.FindIndex(commands, from, next - from, IsVacuum);
-            next = alone < 0 ? next : alone == from ? from + 1 : alone;
+            next =
+                alone < 0 ? next
+                : alone == from ? from + 1
+                : alone;
             await ApplyAsync(database, commands, answers, from, next);
             await database.CommitAsync();
             from = next;
@@ -109,7 +123,13 @@ internal static class Agreement
 
     private static bool IsVacuum(ReadOnlyMemory<byte> command) => command.Length == 2;
 
-    private static async Task ApplyAsync(TestDatabase database, ReadOnlyMemory<byte>[] commands, ReadOnlyMemory<byte>[] answers, int from, int end)
+    private static async Task ApplyAsync(
+        TestDatabase database,
+        ReadOnlyMemory<byte>[] commands,
+        ReadOnlyMemory<byte>[] answers,
+        int from,
+        int end
+    )
     {
         if (end - from > 1 && Array.FindIndex(commands, from, end - from, IsVacuum) is int alone and >= 0)
         {
@@ -122,14 +142,21 @@ internal static class Agreement
         }
     }
 
-    private static void Compare(string who, SqlRequest[] script, ReadOnlyMemory<byte>[] expected, ReadOnlyMemory<byte>[] actual, int from)
+    private static void Compare(
+        string who,
+        SqlRequest[] script,
+        ReadOnlyMemory<byte>[] expected,
+        ReadOnlyMemory<byte>[] actual,
+        int from
+    )
     {
         for (int i = from; i < actual.Length; i++)
         {
             if (!actual[i].IsEmpty && !expected[i].Span.SequenceEqual(actual[i].Span))
             {
                 Assert.Fail(
-                    $"{who}: the answer to request {i + 1} is another.\n{Describe(script[i])}\n--- in a batch of its own\n{Describe(expected[i])}\n--- {who}\n{Describe(actual[i])}");
+                    $"{who}: the answer to request {i + 1} is another.\n{Describe(script[i])}\n--- in a batch of its own\n{Describe(expected[i])}\n--- {who}\n{Describe(actual[i])}"
+                );
             }
         }
     }
@@ -143,10 +170,15 @@ internal static class Agreement
         }
     }
 
-    internal static string Describe(SqlRequest request) => string.Join(
-        '\n',
-        request.Statements.Select(static statement => $"  {statement.Sql} [{string.Join(", ", statement.Parameters.Select(static value => $"{value.Name}={value.Value}"))}]")
-            .Prepend(request.AllOrNothing ? "all or nothing:" : "each by itself:"));
+    internal static string Describe(SqlRequest request) =>
+        string.Join(
+            '\n',
+            request
+                .Statements.Select(static statement =>
+                    $"  {statement.Sql} [{string.Join(", ", statement.Parameters.Select(static value => $"{value.Name}={value.Value}"))}]"
+                )
+                .Prepend(request.AllOrNothing ? "all or nothing:" : "each by itself:")
+        );
 
     private static string Describe(ReadOnlyMemory<byte> bytes)
     {
@@ -160,7 +192,10 @@ internal static class Agreement
 
         foreach (SqlResult result in answer.Results)
         {
-            text.Append(CultureInfo.InvariantCulture, $"\n  {result.Item}: {TestDatabase.Text(result).Replace("\n", "\n     ", StringComparison.Ordinal)}");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"\n  {result.Item}: {TestDatabase.Text(result).Replace("\n", "\n     ", StringComparison.Ordinal)}"
+            );
             if (result is SqlRows rows)
             {
                 text.Append(CultureInfo.InvariantCulture, $" (changed {rows.RowsAffected} last {rows.LastRowId})");
@@ -170,8 +205,10 @@ internal static class Agreement
         return text.ToString();
     }
 
-    private const string TablesQuery = "SELECT name FROM sqlite_master WHERE type='table' AND substr(name, 1, 7)<>'_graft_' AND sql NOT LIKE 'CREATE VIRTUAL%' ORDER BY name";
-    private const string SchemaQuery = "SELECT type||' '||name||': '||coalesce(sql, '') FROM sqlite_master WHERE substr(name, 1, 7)<>'_graft_' ORDER BY type, name";
+    private const string TablesQuery =
+        "SELECT name FROM sqlite_master WHERE type='table' AND substr(name, 1, 7)<>'_graft_' AND sql NOT LIKE 'CREATE VIRTUAL%' ORDER BY name";
+    private const string SchemaQuery =
+        "SELECT type||' '||name||': '||coalesce(sql, '') FROM sqlite_master WHERE substr(name, 1, 7)<>'_graft_' ORDER BY type, name";
 
     private static string RowsQuery(string table, IEnumerable<string> columns) =>
         $"SELECT '{table}: '||{string.Join("||','||", columns.Select(static column => $"quote(\"{column}\")"))} FROM \"{table}\"";
@@ -179,7 +216,10 @@ internal static class Agreement
     private static string ColumnsQuery(string table) => $"SELECT name FROM pragma_table_info('{table}')";
 
     private static string Sorted(string[] dump) =>
-        string.Join('\n', dump.Where(static line => !IsStatistic(line)).Concat(dump.Where(IsStatistic).Order(StringComparer.Ordinal)));
+        string.Join(
+            '\n',
+            dump.Where(static line => !IsStatistic(line)).Concat(dump.Where(IsStatistic).Order(StringComparer.Ordinal))
+        );
 
     private static bool IsStatistic(string line) => line.StartsWith("sqlite_stat1: ", StringComparison.Ordinal);
 
@@ -199,12 +239,18 @@ internal static class Agreement
         var lines = new List<string>(await ColumnAsync(database, SchemaQuery));
         foreach (string table in await ColumnAsync(database, TablesQuery))
         {
-            lines.AddRange(await ColumnAsync(database, RowsQuery(table, await ColumnAsync(database, ColumnsQuery(table)))));
+            lines.AddRange(
+                await ColumnAsync(database, RowsQuery(table, await ColumnAsync(database, ColumnsQuery(table))))
+            );
         }
 
         return [.. lines];
     }
 
     private static async Task<IEnumerable<string>> ColumnAsync(TestDatabase database, string sql) =>
-        (await database.QueryAsync(sql)).Results.OfType<SqlRows>().SelectMany(static rows => Enumerable.Range(0, rows.Count).Select(row => rows[row][0].IsNull ? "" : rows[row][0].Text));
+        (await database.QueryAsync(sql))
+            .Results.OfType<SqlRows>()
+            .SelectMany(static rows =>
+                Enumerable.Range(0, rows.Count).Select(row => rows[row][0].IsNull ? "" : rows[row][0].Text)
+            );
 }

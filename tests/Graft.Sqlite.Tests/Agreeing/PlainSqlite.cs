@@ -19,7 +19,10 @@ internal sealed class PlainSqlite : IDisposable
 
     internal PlainSqlite()
     {
-        _factory = new ConnectionFactory(new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest), _directory);
+        _factory = new ConnectionFactory(
+            new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest),
+            _directory
+        );
         _session = new WriterSession(_factory.OpenWriter(DatabasePath), _factory);
     }
 
@@ -57,7 +60,9 @@ internal sealed class PlainSqlite : IDisposable
             _session.ReloadStatistics();
         }
 
-        _hasStatistics |= request.Statements.Any(static statement => statement.Sql.Contains("ANALYZE", StringComparison.Ordinal));
+        _hasStatistics |= request.Statements.Any(static statement =>
+            statement.Sql.Contains("ANALYZE", StringComparison.Ordinal)
+        );
         _session.Vfs.SetTime(TestDatabase.TimeOf(index));
         _session.Hooks.BeginEntry(TestDatabase.SeedOf(index));
         _session.ResetChanges();
@@ -82,7 +87,12 @@ internal sealed class PlainSqlite : IDisposable
             _binder.Begin(ref items);
             RunText(items.Sql.Span, items.Item, head.AllOrNothing, answered);
             EnforceKeys(true);
-            if (head.BindStrictly && !items.Sql.Span.Contains((byte)0) && !(_failed && head.AllOrNothing) && _binder.HasUnused())
+            if (
+                head.BindStrictly
+                && !items.Sql.Span.Contains((byte)0)
+                && !(_failed && head.AllOrNothing)
+                && _binder.HasUnused()
+            )
             {
                 Fail(items.Item, ResultCode.Range, Refusals.UnusedValues);
             }
@@ -99,7 +109,13 @@ internal sealed class PlainSqlite : IDisposable
 
     internal async Task<UInt128> DigestAsync()
     {
-        var reader = new Reader(_factory.OpenReader(DatabasePath), _factory.OpenFunctions(entryClock: false), _factory.Rules, TimeProvider.System, inline: true);
+        var reader = new Reader(
+            _factory.OpenReader(DatabasePath),
+            _factory.OpenFunctions(entryClock: false),
+            _factory.Rules,
+            TimeProvider.System,
+            inline: true
+        );
         reader.Begin();
         using var digest = new LogicalDigest(reader, TimeProvider.System, long.MaxValue);
         return await digest.ComputeAsync(TestContext.Current.CancellationToken);
@@ -137,10 +153,12 @@ internal sealed class PlainSqlite : IDisposable
             return;
         }
 
-        for (ReadOnlySpan<byte> rest = sql; !rest.IsEmpty && !(_failed && allOrNothing);)
+        for (ReadOnlySpan<byte> rest = sql; !rest.IsEmpty && !(_failed && allOrNothing); )
         {
             SqlFailure? refused = _results < answered.Results.Count ? answered.Results[_results] as SqlFailure : null;
-            bool isRefused = refused is not null && (refused.Code == ResultCode.Authorization || refused.Message == Refusals.VacuumAmong);
+            bool isRefused =
+                refused is not null
+                && (refused.Code == ResultCode.Authorization || refused.Message == Refusals.VacuumAmong);
 
             _session.Measure.LengthOf(rest, out bool isEmpty);
             if (refused?.Message == Refusals.DeferredTooLate && !isEmpty)
@@ -172,8 +190,8 @@ internal sealed class PlainSqlite : IDisposable
                 }
                 else if (statement is not null)
                 {
-                    bool takesAllBack = refused is not null && !allOrNothing
-                        && !ErrorClass.IsConflict(refused.Code, statement);
+                    bool takesAllBack =
+                        refused is not null && !allOrNothing && !ErrorClass.IsConflict(refused.Code, statement);
                     RunStatement(statement, item, takesAllBack);
                 }
             }
@@ -228,7 +246,8 @@ internal sealed class PlainSqlite : IDisposable
             }
 
             // After a rollback, the state machine reloads the statistics if the request wrote them.
-            bool isUndone = code == ResultCode.ConstraintForeignKey || ResultCode.Primary(code) != ResultCode.Constraint;
+            bool isUndone =
+                code == ResultCode.ConstraintForeignKey || ResultCode.Primary(code) != ResultCode.Constraint;
             if (_hasStatistics && _session.Connection.IsAutocommit && isUndone)
             {
                 _session.ReloadStatistics();
@@ -275,7 +294,10 @@ internal sealed class PlainSqlite : IDisposable
     private unsafe (int Affected, long LastRowId) Changed(int before)
     {
         SqliteConnection connection = _session.Connection;
-        return (TotalChanges() == before ? 0 : connection.Library.Changes(connection.Handle), connection.Library.LastInsertRowId(connection.Handle));
+        return (
+            TotalChanges() == before ? 0 : connection.Library.Changes(connection.Handle),
+            connection.Library.LastInsertRowId(connection.Handle)
+        );
     }
 
     private void Fail(int item, int code, string message)
@@ -284,6 +306,10 @@ internal sealed class PlainSqlite : IDisposable
         _results++;
 
         // Local time is rejected in a layer that both sides share; only the error message is Graft's.
-        _answer.WriteFailure(item, code, System.Text.Encoding.UTF8.GetBytes(Refusals.Instead(code, message, refusal: null).Message));
+        _answer.WriteFailure(
+            item,
+            code,
+            System.Text.Encoding.UTF8.GetBytes(Refusals.Instead(code, message, refusal: null).Message)
+        );
     }
 }

@@ -216,8 +216,9 @@ public sealed class ForkTests
             session.Begin();
             session.Connection.Execute($"{Rows(5_000)} INSERT INTO t SELECT i, zeroblob(3500) FROM n");
             Assert.Equal("17500000", session.Connection.Scalar("SELECT sum(length(b)) FROM t"));
-            SqliteException full = Assert.Throws<SqliteException>(
-                () => session.Connection.Execute($"{Rows(20_000)} INSERT INTO u SELECT i, zeroblob(3500) FROM n"));
+            SqliteException full = Assert.Throws<SqliteException>(() =>
+                session.Connection.Execute($"{Rows(20_000)} INSERT INTO u SELECT i, zeroblob(3500) FROM n")
+            );
             Assert.Equal(ResultCode.Full, ResultCode.Primary(full.Code));
         }
 
@@ -275,18 +276,19 @@ public sealed class ForkTests
     private static string Rows(int count) =>
         $"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {count}) ";
 
-    private static string Draw(SeededRandom random) => random.Next(0, 9) switch
-    {
-        0 => $"DELETE FROM t WHERE a % {random.Next(2, 5)} = 0",
-        1 => "DELETE FROM u",
-        2 => "CREATE TABLE IF NOT EXISTS v(x PRIMARY KEY); INSERT OR IGNORE INTO v VALUES (random())",
-        3 => "DROP TABLE IF EXISTS v",
-        4 => $"UPDATE t SET b=b || '{random.Next(0, 99)}' WHERE a % 7 = {random.Next(0, 6)}",
-        5 => $"UPDATE t SET b='{random.Next(0, 9999)}' WHERE a < 50",
-        6 or 7 => Rows(random.Next(1, 300))
-            + $"INSERT INTO t(b) SELECT i || hex(zeroblob({random.Next(1, 400)})) FROM n",
-        _ => $"INSERT INTO u VALUES ({random.Next(0, 99)}, zeroblob({random.Next(0, 9000)}))",
-    };
+    private static string Draw(SeededRandom random) =>
+        random.Next(0, 9) switch
+        {
+            0 => $"DELETE FROM t WHERE a % {random.Next(2, 5)} = 0",
+            1 => "DELETE FROM u",
+            2 => "CREATE TABLE IF NOT EXISTS v(x PRIMARY KEY); INSERT OR IGNORE INTO v VALUES (random())",
+            3 => "DROP TABLE IF EXISTS v",
+            4 => $"UPDATE t SET b=b || '{random.Next(0, 99)}' WHERE a % 7 = {random.Next(0, 6)}",
+            5 => $"UPDATE t SET b='{random.Next(0, 9999)}' WHERE a < 50",
+            6 or 7 => Rows(random.Next(1, 300))
+                + $"INSERT INTO t(b) SELECT i || hex(zeroblob({random.Next(1, 400)})) FROM n",
+            _ => $"INSERT INTO u VALUES ({random.Next(0, 99)}, zeroblob({random.Next(0, 9000)}))",
+        };
 
     /// <summary>A fork with its connection, and a plain copy of the same commit.</summary>
     private sealed class OpenFork : IDisposable

@@ -17,7 +17,10 @@ internal sealed class ForkedDatabase : IDisposable
     {
         var engine = new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest);
         _factory = new ConnectionFactory(
-            engine, _directory, disk is null ? null : new DiskVfs(engine.Library, disk, new VirtualTime()));
+            engine,
+            _directory,
+            disk is null ? null : new DiskVfs(engine.Library, disk, new VirtualTime())
+        );
         string path = Path.Combine(_directory, "state.db");
         Writer = new WriterSession(_factory.OpenWriter(path), _factory);
         Forks = new ForkStore(_factory, path, bytesMax);
@@ -63,12 +66,14 @@ internal sealed class ForkedDatabase : IDisposable
     }
 
     /// <summary>Returns everything the connection sees, through tables and indexes, as one string.</summary>
-    internal static string Contents(SqliteConnection connection) => string.Join(
-        '\n',
-        connection.Scalar(All("name || ifnull(sql, '')", "SELECT * FROM sqlite_master ORDER BY name")),
-        connection.Scalar(All("a || ':' || length(b) || substr(b, 1, 20)", "SELECT * FROM t ORDER BY a")),
-        connection.Scalar(All("a", "SELECT a FROM t INDEXED BY tb ORDER BY b, a")),
-        connection.Scalar(All("quote(x) || quote(y)", "SELECT * FROM u ORDER BY rowid")));
+    internal static string Contents(SqliteConnection connection) =>
+        string.Join(
+            '\n',
+            connection.Scalar(All("name || ifnull(sql, '')", "SELECT * FROM sqlite_master ORDER BY name")),
+            connection.Scalar(All("a || ':' || length(b) || substr(b, 1, 20)", "SELECT * FROM t ORDER BY a")),
+            connection.Scalar(All("a", "SELECT a FROM t INDEXED BY tb ORDER BY b, a")),
+            connection.Scalar(All("quote(x) || quote(y)", "SELECT * FROM u ORDER BY rowid"))
+        );
 
     private static string All(string what, string rows) => $"SELECT group_concat({what}) FROM ({rows})";
 }

@@ -25,15 +25,17 @@ public sealed class DivergenceTests
     [InlineData("(SELECT group_concat(x) FROM (SELECT random() AS x UNION ALL SELECT random()))")]
     [InlineData("CASE WHEN 1 IS NOT 2 THEN random() END")]
     [InlineData("hex(randomblob(random() & 15))")]
-    public async Task Randomness_and_time_come_from_the_entry(string expression) => await Agreement.OfAsync(
-        "CREATE TABLE t(id INTEGER PRIMARY KEY, x)",
-        $"INSERT INTO t(x) VALUES ({expression}), ({expression})",
-        $"UPDATE t SET x={expression} WHERE id=1",
-        $"INSERT INTO t(x) SELECT {expression} FROM t RETURNING *",
-        $"{Many} INSERT INTO t(x) SELECT {expression} FROM n",
-        $"WITH c(r) AS (SELECT {expression}) INSERT INTO t(x) SELECT r FROM c",
-        $"INSERT INTO t VALUES (1, 0) ON CONFLICT(id) DO UPDATE SET x={expression} RETURNING x",
-        $"SELECT {expression}, x FROM t ORDER BY id");
+    public async Task Randomness_and_time_come_from_the_entry(string expression) =>
+        await Agreement.OfAsync(
+            "CREATE TABLE t(id INTEGER PRIMARY KEY, x)",
+            $"INSERT INTO t(x) VALUES ({expression}), ({expression})",
+            $"UPDATE t SET x={expression} WHERE id=1",
+            $"INSERT INTO t(x) SELECT {expression} FROM t RETURNING *",
+            $"{Many} INSERT INTO t(x) SELECT {expression} FROM n",
+            $"WITH c(r) AS (SELECT {expression}) INSERT INTO t(x) SELECT r FROM c",
+            $"INSERT INTO t VALUES (1, 0) ON CONFLICT(id) DO UPDATE SET x={expression} RETURNING x",
+            $"SELECT {expression}, x FROM t ORDER BY id"
+        );
 
     [Fact] // includes double-quoted strings, off by default in the bundled build
     public async Task Modern_sql_features_behave_as_in_sqlite()
@@ -43,7 +45,8 @@ public sealed class DivergenceTests
             "INSERT INTO t(doc) VALUES ('{\"a\":[1,2]}'), (json_set('{}', '$.a', unixepoch('now', '+1 day')))",
             "INSERT INTO t(id, doc) VALUES (3, x'00')",
             "SELECT doc ->> '$.a', at > 0, concat(\"text\", floor(2.5), sqrt(4)) FROM u RIGHT JOIN t ON u.id = t.id ORDER BY t.id LIMIT 1",
-            "SELECT jsonb_patch(jsonb('{\"a\":1}'), '{\"b\":2}') ->> 'b'");
+            "SELECT jsonb_patch(jsonb('{\"a\":1}'), '{\"b\":2}') ->> 'b'"
+        );
         Assert.Equal("error 3091: cannot store BLOB value in TEXT column t.doc", answers[2]);
         Assert.Equal("'[1,2]'|1|'text2.02.0'", answers[3]);
         Assert.Equal("2", answers[4]);
@@ -55,8 +58,10 @@ public sealed class DivergenceTests
     {
         const string Marked = "fts5_locale('en_US', 'a word')";
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        await database.ExecuteAsync("CREATE TABLE t(x); CREATE VIRTUAL TABLE f USING fts5(x, locale=1);"
-            + "CREATE VIRTUAL TABLE g USING fts4(x)");
+        await database.ExecuteAsync(
+            "CREATE TABLE t(x); CREATE VIRTUAL TABLE f USING fts5(x, locale=1);"
+                + "CREATE VIRTUAL TABLE g USING fts4(x)"
+        );
 
         SqlAnswer stored = await database.ExecuteAsync($"INSERT INTO t VALUES ({Marked})");
         SqlAnswer updated = await database.ExecuteAsync($"UPDATE t SET x=hex({Marked})");
@@ -66,11 +71,13 @@ public sealed class DivergenceTests
         SqlAnswer indexed = await database.ExecuteAsync($"INSERT INTO f VALUES ({Marked})");
 
         Assert.All([stored, updated, told, other, returned], static answer =>
-            Assert.Contains("differs between nodes", answer.FirstFailure!.Message, StringComparison.Ordinal));
+            Assert.Contains("differs between nodes", answer.FirstFailure!.Message, StringComparison.Ordinal)
+        );
         Assert.Null(indexed.FirstFailure);
         Assert.Equal(
             "'a word'|'en_US'",
-            await database.RowsAsync("SELECT x, fts5_get_locale(f, 0) FROM f WHERE f MATCH 'word'"));
+            await database.RowsAsync("SELECT x, fts5_get_locale(f, 0) FROM f WHERE f MATCH 'word'")
+        );
     }
 
     [Theory]
@@ -93,7 +100,8 @@ public sealed class DivergenceTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
-            "CREATE VIRTUAL TABLE f USING fts5(x, locale=1); CREATE VIEW v AS SELECT fts5_locale('en', 'a') x");
+            "CREATE VIRTUAL TABLE f USING fts5(x, locale=1); CREATE VIEW v AS SELECT fts5_locale('en', 'a') x"
+        );
 
         SqlAnswer answer = await database.ExecuteAsync($"INSERT INTO f {rows}");
 
@@ -114,7 +122,10 @@ public sealed class DivergenceTests
         SqlAnswer answer = await database.ExecuteAsync("VACUUM");
 
         Assert.StartsWith(
-            "table t has 1 columns but 2 values were supplied", answer.Refusal!.Message, StringComparison.Ordinal);
+            "table t has 1 columns but 2 values were supplied",
+            answer.Refusal!.Message,
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
@@ -128,8 +139,12 @@ public sealed class DivergenceTests
     public async Task Nodes_continue_after_a_new_index_is_rolled_back(string sql)
     {
         const string Tree = "CREATE VIRTUAL TABLE fr USING rtree(a, b, c); INSERT INTO fr VALUES (1, 2, 3)";
-        string[] texts = [.. ((string[])["fts3", "fts4", "fts5"]).Select(static module =>
-            $"CREATE VIRTUAL TABLE f{module} USING {module}(a); INSERT INTO f{module} VALUES ('words')")];
+        string[] texts =
+        [
+            .. ((string[])["fts3", "fts4", "fts5"]).Select(static module =>
+                $"CREATE VIRTUAL TABLE f{module} USING {module}(a); INSERT INTO f{module} VALUES ('words')"
+            ),
+        ];
         string[] all = [.. texts, Tree, string.Join("; ", [.. texts, Tree, "INSERT INTO ffts4 VALUES ('more')"])];
         foreach ((SqlRules rules, string made) in SqlRules.All.SelectMany(_ => all, ValueTuple.Create))
         {
@@ -148,7 +163,9 @@ public sealed class DivergenceTests
             }
 
             Assert.Equal(
-                rules.TakesTransactions ? "1\n3" : "1\n2", await database.RowsAsync("SELECT a FROM t ORDER BY a"));
+                rules.TakesTransactions ? "1\n3" : "1\n2",
+                await database.RowsAsync("SELECT a FROM t ORDER BY a")
+            );
             Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM sqlite_master WHERE name LIKE 'f%'"));
         }
     }
@@ -185,7 +202,8 @@ public sealed class DivergenceTests
             await using TestDatabase database = await TestDatabase.OpenAsync();
             await database.ExecuteAsync(
                 "CREATE TABLE t(a, b, c); CREATE VIEW v AS SELECT 0.1 COLLATE missing AS a, b FROM t GROUP BY b;"
-                + "CREATE TRIGGER g INSTEAD OF DELETE ON v BEGIN SELECT 1; END");
+                    + "CREATE TRIGGER g INSTEAD OF DELETE ON v BEGIN SELECT 1; END"
+            );
             await database.ReopenAsync();
             if (isRead)
             {
@@ -206,17 +224,24 @@ public sealed class DivergenceTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(x)");
 
-        Assert.Contains("last digits differ between machines", (await database.ExecuteAsync($"INSERT INTO t VALUES ({expression})")).FirstFailure!.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "last digits differ between machines",
+            (await database.ExecuteAsync($"INSERT INTO t VALUES ({expression})")).FirstFailure!.Message,
+            StringComparison.Ordinal
+        );
         Assert.Equal("1", await database.RowsAsync($"SELECT {expression} > 0"));
     }
 
     [Fact]
     public async Task A_bound_now_parameter_uses_the_entrys_time()
     {
-        string[] answers = await Agreement.OfAsync(
-        [
+        string[] answers = await Agreement.OfAsync([
             TestDatabase.Request("CREATE TABLE t(x)"),
-            TestDatabase.Request("INSERT INTO t VALUES (datetime(?)), (hex(randomblob(?)))", SqlValue.FromText("now"), SqlValue.FromInteger(6)),
+            TestDatabase.Request(
+                "INSERT INTO t VALUES (datetime(?)), (hex(randomblob(?)))",
+                SqlValue.FromText("now"),
+                SqlValue.FromInteger(6)
+            ),
             TestDatabase.Request("SELECT x FROM t WHERE rowid=1"),
         ]);
         Assert.Equal("'2026-01-02 03:04:07'", answers[2]);
@@ -230,7 +255,8 @@ public sealed class DivergenceTests
             $"{Many} INSERT INTO t SELECT i FROM n ORDER BY random()",
             "DELETE FROM t WHERE x IN (SELECT x FROM t ORDER BY random() LIMIT 4)",
             "SELECT group_concat(x) FROM t",
-            "SELECT group_concat(x) FROM (SELECT x FROM t ORDER BY random())");
+            "SELECT group_concat(x) FROM (SELECT x FROM t ORDER BY random())"
+        );
         Assert.NotEqual(answers[3], answers[4]);
     }
 
@@ -241,7 +267,8 @@ public sealed class DivergenceTests
             "CREATE TABLE t(id INTEGER PRIMARY KEY, at DEFAULT CURRENT_TIMESTAMP, made DEFAULT (datetime('now')), r DEFAULT (random()), b DEFAULT (randomblob(4)))",
             "INSERT INTO t(id) VALUES (1), (2)",
             "INSERT INTO t DEFAULT VALUES",
-            "SELECT count(DISTINCT r), count(DISTINCT b), count(DISTINCT at), min(at)=min(made) FROM t");
+            "SELECT count(DISTINCT r), count(DISTINCT b), count(DISTINCT at), min(at)=min(made) FROM t"
+        );
         Assert.Equal("3|3|2|1", answers[3]);
     }
 
@@ -256,7 +283,8 @@ public sealed class DivergenceTests
             "INSERT INTO t(id) SELECT id + 2 FROM t",
             "SELECT count(DISTINCT r), count(*) FROM t",
             "SELECT * FROM v",
-            "SELECT count(DISTINCT r)=count(*), min(at)<=max(at) FROM v");
+            "SELECT count(DISTINCT r)=count(*), min(at)<=max(at) FROM v"
+        );
         Assert.Equal("4|4", answers[5]);
         Assert.Equal("1|1", answers[7]);
     }
@@ -265,14 +293,21 @@ public sealed class DivergenceTests
     public async Task Insert_from_select_generates_random_values_for_each_row()
     {
         string[] answers = await Agreement.OfAsync(
-            "CREATE TABLE t(r, b)", $"{Many} INSERT INTO t SELECT random(), randomblob(8) FROM n", "SELECT count(DISTINCT r), count(DISTINCT b) FROM t");
+            "CREATE TABLE t(r, b)",
+            $"{Many} INSERT INTO t SELECT random(), randomblob(8) FROM n",
+            "SELECT count(DISTINCT r), count(DISTINCT b) FROM t"
+        );
         Assert.Equal("20|20", answers[2]);
     }
 
     [Fact]
     public async Task EveryStatementOfATextIsRunAsync()
     {
-        string[] answers = await Agreement.OfAsync("CREATE TABLE t(x)", "INSERT INTO t VALUES (random()); INSERT INTO t VALUES (date('now')); ; /* c */ INSERT INTO t VALUES (3);", "SELECT count(*) FROM t");
+        string[] answers = await Agreement.OfAsync(
+            "CREATE TABLE t(x)",
+            "INSERT INTO t VALUES (random()); INSERT INTO t VALUES (date('now')); ; /* c */ INSERT INTO t VALUES (3);",
+            "SELECT count(*) FROM t"
+        );
         Assert.Equal("3", answers[2]);
     }
 
@@ -293,7 +328,11 @@ public sealed class DivergenceTests
     public async Task NowInAnIndexIsRefusedWhenARowIsWrittenAsync()
     {
         string[] answers = await Agreement.OfAsync(
-            "CREATE TABLE t(a, CHECK (random() <> 5)); CREATE INDEX i ON t(datetime(a))", "INSERT INTO t VALUES ('now')", "INSERT INTO t VALUES ('2001-01-01')", "SELECT count(*) FROM t");
+            "CREATE TABLE t(a, CHECK (random() <> 5)); CREATE INDEX i ON t(datetime(a))",
+            "INSERT INTO t VALUES ('now')",
+            "INSERT INTO t VALUES ('2001-01-01')",
+            "SELECT count(*) FROM t"
+        );
         Assert.StartsWith("error", answers[1], StringComparison.Ordinal);
         Assert.Equal("1", answers[3]);
     }
@@ -305,7 +344,8 @@ public sealed class DivergenceTests
             "CREATE TABLE t(a, b DEFAULT (datetime('now', 'localtime')), c); CREATE TRIGGER r AFTER INSERT ON t BEGIN UPDATE t SET c=strftime('%s', 'now', 'localtime') WHERE rowid=new.rowid; END",
             "INSERT INTO t(a) VALUES (datetime('now'))",
             "SELECT a=b, c=strftime('%s', a) FROM t",
-            "SELECT datetime('2001-07-03 12:34:56', 'localtime'), datetime('1900-02-03 23:59:59', 'utc'), strftime('%f', 2453000.987654321, 'localtime')=strftime('%f', 2453000.987654321)");
+            "SELECT datetime('2001-07-03 12:34:56', 'localtime'), datetime('1900-02-03 23:59:59', 'utc'), strftime('%f', 2453000.987654321, 'localtime')=strftime('%f', 2453000.987654321)"
+        );
         Assert.Equal("1|1", answers[2]);
         Assert.Equal("'2001-07-03 12:34:56'|'1900-02-03 23:59:59'|1", answers[3]);
     }
@@ -321,7 +361,8 @@ public sealed class DivergenceTests
             State,
             $"INSERT INTO t(id) VALUES (11); INSERT INTO t(id) VALUES (11); {State}",
             "INSERT INTO t(id) SELECT 20 + changes() + total_changes() + last_insert_rowid()",
-            "SELECT id, x FROM t ORDER BY id");
+            "SELECT id, x FROM t ORDER BY id"
+        );
         Assert.Equal("0|0|0", answers[0]);
         Assert.Equal("changed 2 last 9\n2|2|9\nchanged 2 last 9\n2|4|9", answers[2]);
         Assert.Equal("0|0|0", answers[3]);
@@ -336,27 +377,55 @@ public sealed class DivergenceTests
     [Fact]
     public async Task ABudgetEndsTheSameStatementsOnEveryNodeAsync()
     {
-        var script = new List<SqlRequest> { TestDatabase.Request("CREATE TABLE t(x)"), TestDatabase.Request("CREATE INDEX ti ON t(x)") };
+        var script = new List<SqlRequest>
+        {
+            TestDatabase.Request("CREATE TABLE t(x)"),
+            TestDatabase.Request("CREATE INDEX ti ON t(x)"),
+        };
         for (int i = 0; i < 30; i++)
         {
-            script.Add(TestDatabase.Request($"{Many.Replace("20", $"{30 + (i * 2)}", StringComparison.Ordinal)} INSERT INTO t SELECT i FROM n") with { StepBudget = 1000 });
-            script.Add(TestDatabase.Request($"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {100 + (i * 50)}) SELECT count(*) FROM n") with { StepBudget = 10_000 });
+            script.Add(
+                TestDatabase.Request(
+                    $"{Many.Replace("20", $"{30 + (i * 2)}", StringComparison.Ordinal)} INSERT INTO t SELECT i FROM n"
+                ) with
+                {
+                    StepBudget = 1000,
+                }
+            );
+            script.Add(
+                TestDatabase.Request(
+                    $"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {100 + (i * 50)}) SELECT count(*) FROM n"
+                ) with
+                {
+                    StepBudget = 10_000,
+                }
+            );
         }
 
         script.Add(TestDatabase.Request("SELECT count(*) FROM t"));
         string[] answers = await Agreement.OfAsync([.. script]);
         Assert.Contains(answers, static answer => answer.StartsWith("refused", StringComparison.Ordinal));
-        Assert.Contains(answers, static answer => answer.StartsWith("changed", StringComparison.Ordinal) && !answer.StartsWith("changed 0", StringComparison.Ordinal));
+        Assert.Contains(answers, static answer =>
+            answer.StartsWith("changed", StringComparison.Ordinal)
+            && !answer.StartsWith("changed 0", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
     public async Task AllOrNothingHoldsWhenAStatementCannotBePreparedAsync()
     {
-        string[] answers = await Agreement.OfAsync(
-        [
+        string[] answers = await Agreement.OfAsync([
             TestDatabase.Request("CREATE TABLE t(x)"),
-            TestDatabase.Request("INSERT INTO t VALUES (1); INSERT INTO missing VALUES (1); INSERT INTO t VALUES (2)") with { AllOrNothing = true },
-            TestDatabase.Request("INSERT INTO t VALUES (3); SELEKT; INSERT INTO t VALUES (4)") with { AllOrNothing = true },
+            TestDatabase.Request(
+                "INSERT INTO t VALUES (1); INSERT INTO missing VALUES (1); INSERT INTO t VALUES (2)"
+            ) with
+            {
+                AllOrNothing = true,
+            },
+            TestDatabase.Request("INSERT INTO t VALUES (3); SELEKT; INSERT INTO t VALUES (4)") with
+            {
+                AllOrNothing = true,
+            },
             TestDatabase.Request("SELECT count(*) FROM t"),
         ]);
         Assert.Equal("0", answers[3]);
@@ -373,14 +442,17 @@ public sealed class DivergenceTests
             "SELECT id, x FROM t; SELECT * FROM sqlite_sequence",
             "UPDATE sqlite_sequence SET seq=9223372036854775807",
             "INSERT INTO t(x) VALUES (random())",
-            "SELECT count(*) FROM t");
+            "SELECT count(*) FROM t"
+        );
         Assert.Equal("error 13: database or disk is full", answers[6]);
         Assert.Equal("2", answers[7]);
     }
 
     [Theory]
     [InlineData("INSERT INTO t(rowid, x) VALUES (9223372036854775807, 1)")]
-    [InlineData("INSERT INTO t(rowid, x) VALUES (9223372036854775806, 1); INSERT INTO t(x) VALUES (2); INSERT INTO t(x) VALUES (3)")]
+    [InlineData(
+        "INSERT INTO t(rowid, x) VALUES (9223372036854775806, 1); INSERT INTO t(x) VALUES (2); INSERT INTO t(x) VALUES (3)"
+    )]
     [InlineData("INSERT INTO t(x) VALUES (1); UPDATE t SET rowid=9223372036854775807")]
     [InlineData("REPLACE INTO a(id) VALUES (9223372036854775807)")]
     [InlineData("INSERT INTO fires VALUES (1)")]
@@ -395,7 +467,8 @@ public sealed class DivergenceTests
             "CREATE TRIGGER tr AFTER INSERT ON fires BEGIN INSERT INTO t(rowid, x) VALUES (9223372036854775807, 1); END",
             "CREATE VIRTUAL TABLE f4 USING fts4(x); CREATE VIRTUAL TABLE f5 USING fts5(x); CREATE VIRTUAL TABLE r USING rtree(id, a, b)",
             sql,
-            "SELECT (SELECT count(*) FROM t) + (SELECT count(*) FROM a) + (SELECT count(*) FROM f4) + (SELECT count(*) FROM f5) + (SELECT count(*) FROM r)");
+            "SELECT (SELECT count(*) FROM t) + (SELECT count(*) FROM a) + (SELECT count(*) FROM f4) + (SELECT count(*) FROM f5) + (SELECT count(*) FROM r)"
+        );
         Assert.StartsWith("refused 19: a row with the highest rowid", answers[3], StringComparison.Ordinal);
         Assert.Equal("0", answers[4]);
     }

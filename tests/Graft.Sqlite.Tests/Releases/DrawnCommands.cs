@@ -38,15 +38,27 @@ public sealed class DrawnCommands
     {
         string[] values =
         [
-            "NULL", "0", "-1", "9223372036854775807", "1e999", "-0.0", "''", "'a'", "x'00ff'", "'{\"a\":[1,2]}'",
-            "zeroblob(5000)", "hex(zeroblob(9000))", "'%s%5000d'",
+            "NULL",
+            "0",
+            "-1",
+            "9223372036854775807",
+            "1e999",
+            "-0.0",
+            "''",
+            "'a'",
+            "x'00ff'",
+            "'{\"a\":[1,2]}'",
+            "zeroblob(5000)",
+            "hex(zeroblob(9000))",
+            "'%s%5000d'",
         ];
         await using TestDatabase database = await TestDatabase.OpenAsync();
 
         // FTS5 puts a random header of the process before what fts5_locale returns (aLocaleHdr in its fts5_main.c).
         string listed = await database.RowsAsync(
             "SELECT DISTINCT name, narg FROM pragma_function_list"
-            + " WHERE name NOT LIKE 'graft%' AND name <> 'fts5_locale' ORDER BY name, narg");
+                + " WHERE name NOT LIKE 'graft%' AND name <> 'fts5_locale' ORDER BY name, narg"
+        );
         yield return "CREATE TABLE t(id INTEGER PRIMARY KEY, a); INSERT INTO t(a) VALUES (1), ('b'), (x'cc'), (NULL)";
         var random = new SeededRandom(1);
         foreach (string[] parts in listed.Split('\n').Select(static line => line.Split('|')))
@@ -54,8 +66,12 @@ public sealed class DrawnCommands
             int count = int.Parse(parts[1], CultureInfo.InvariantCulture);
             for (int i = 0; i < 6; i++)
             {
-                string arguments = string.Join(", ", Enumerable.Range(0, count < 0 ? random.Next(0, 4) : count)
-                    .Select(_ => random.Chance(300) ? "a" : values[random.Next(0, values.Length - 1)]));
+                string arguments = string.Join(
+                    ", ",
+                    Enumerable
+                        .Range(0, count < 0 ? random.Next(0, 4) : count)
+                        .Select(_ => random.Chance(300) ? "a" : values[random.Next(0, values.Length - 1)])
+                );
                 string call = $"{parts[0].Trim('\'')}({arguments})";
                 yield return i switch
                 {

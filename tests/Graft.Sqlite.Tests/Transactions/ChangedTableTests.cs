@@ -3,8 +3,7 @@ namespace Graft.Sqlite.Tests;
 /// <summary>Tests inserts by a transaction into a table whose columns change in the meantime.</summary>
 public sealed class ChangedTableTests
 {
-    private const string Schema =
-        """
+    private const string Schema = """
         CREATE TABLE t(a TEXT, b TEXT);
         CREATE TABLE keyed(id INTEGER PRIMARY KEY, a);
         CREATE TABLE log(a);
@@ -22,23 +21,32 @@ public sealed class ChangedTableTests
     [InlineData("INSERT INTO t VALUES (1, 2)", "ALTER TABLE t RENAME a TO c", "INSERT INTO t VALUES (1, 2)")]
     [InlineData("ALTER TABLE t RENAME TO u", "ALTER TABLE log RENAME TO t", "INSERT INTO t VALUES ('log')")]
     [InlineData(
-        "DROP TABLE t", "CREATE TABLE t(id INTEGER PRIMARY KEY, a)", "INSERT INTO t VALUES (NULL, 1), (NULL, 2)")]
+        "DROP TABLE t",
+        "CREATE TABLE t(id INTEGER PRIMARY KEY, a)",
+        "INSERT INTO t VALUES (NULL, 1), (NULL, 2)"
+    )]
     [InlineData(
         "DROP TABLE keyed",
         "CREATE TABLE keyed(a INTEGER, id INTEGER PRIMARY KEY)",
-        "INSERT INTO keyed VALUES (NULL, 5), (NULL, NULL)")]
+        "INSERT INTO keyed VALUES (NULL, 5), (NULL, NULL)"
+    )]
     [InlineData(
-        "DROP TABLE keyed", "CREATE TABLE keyed(id PRIMARY KEY, a) WITHOUT ROWID", "INSERT INTO keyed VALUES (1, 2)")]
+        "DROP TABLE keyed",
+        "CREATE TABLE keyed(id PRIMARY KEY, a) WITHOUT ROWID",
+        "INSERT INTO keyed VALUES (1, 2)"
+    )]
+    [InlineData("DROP TABLE t", "CREATE TABLE t(a, twice AS (a * 2), b)", "INSERT INTO t VALUES (1, 2)")]
     [InlineData(
-        "DROP TABLE t", "CREATE TABLE t(a, twice AS (a * 2), b)", "INSERT INTO t VALUES (1, 2)")]
-    [InlineData(
-        "DROP TABLE t", "CREATE VIEW t AS SELECT a AS x FROM log",
+        "DROP TABLE t",
+        "CREATE VIEW t AS SELECT a AS x FROM log",
         "CREATE TRIGGER through INSTEAD OF INSERT ON t BEGIN INSERT INTO log VALUES (new.x); END",
-        "INSERT INTO t VALUES ('through')")]
+        "INSERT INTO t VALUES ('through')"
+    )]
     [InlineData("DROP TABLE t", "CREATE VIRTUAL TABLE t USING fts5(x, y, z)", "INSERT INTO t VALUES (1, 2, 3)")]
     [InlineData(
         "CREATE TRIGGER more AFTER INSERT ON keyed WHEN new.a<>0 BEGIN INSERT INTO keyed(a) VALUES (0); END",
-        "INSERT INTO keyed(a) VALUES (1), (2)")]
+        "INSERT INTO keyed(a) VALUES (1), (2)"
+    )]
     [InlineData("PRAGMA defer_foreign_keys=ON", "INSERT INTO keyed(a) VALUES (1)")]
     public async Task An_insert_uses_the_tables_current_columns(params string[] script)
     {
@@ -47,8 +55,9 @@ public sealed class ChangedTableTests
         using IdShare share = new GeneratedIds().Open(1);
         using TestTransaction transaction = await BeginAsync(database, share);
         IEnumerable<string> request = script.Prepend("BEGIN").Append("COMMIT");
-        SqlAnswer expected = (await plain.ExecuteAsync(
-            new SqlRequest([.. request.Select(static sql => new SqlStatement(sql))])))[0];
+        SqlAnswer expected = (
+            await plain.ExecuteAsync(new SqlRequest([.. request.Select(static sql => new SqlStatement(sql))]))
+        )[0];
 
         string told = transaction.Execute(new SqlRequest([.. script.Select(static sql => new SqlStatement(sql))]));
 
@@ -65,11 +74,15 @@ public sealed class ChangedTableTests
         using TestTransaction transaction = await BeginAsync(database, share);
 
         transaction.Execute(
-            new SqlRequest(
-            [
-                new("SAVEPOINT s"), new("DROP TABLE t"), new("CREATE TABLE t(b, a)"),
-                new("INSERT INTO t VALUES (2, 1)"), new("ROLLBACK TO s"), new("INSERT INTO t VALUES (1, 2)"),
-            ]));
+            new SqlRequest([
+                new("SAVEPOINT s"),
+                new("DROP TABLE t"),
+                new("CREATE TABLE t(b, a)"),
+                new("INSERT INTO t VALUES (2, 1)"),
+                new("ROLLBACK TO s"),
+                new("INSERT INTO t VALUES (1, 2)"),
+            ])
+        );
 
         Assert.Equal("", await transaction.CommitAsync());
         Assert.Equal("'old a'|'old b'\n'1'|'2'", await database.RowsAsync("SELECT a, b FROM t"));

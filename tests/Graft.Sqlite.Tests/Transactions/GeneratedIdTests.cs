@@ -3,8 +3,7 @@ namespace Graft.Sqlite.Tests;
 /// <summary>Tests database-generated row IDs in interactive transactions.</summary>
 public sealed class GeneratedIdTests
 {
-    private const string Schema =
-        """
+    private const string Schema = """
         CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE, b DEFAULT 7);
         CREATE TABLE auto(id INTEGER PRIMARY KEY AUTOINCREMENT, a UNIQUE);
         CREATE TABLE plain(a, b);
@@ -32,105 +31,132 @@ public sealed class GeneratedIdTests
     [InlineData(
         "INSERT INTO t(a) VALUES ('x')",
         "INSERT INTO t(a) VALUES ('y') RETURNING id, a",
-        "INSERT INTO t(a) VALUES ('z'), ('w') RETURNING *")]
+        "INSERT INTO t(a) VALUES ('z'), ('w') RETURNING *"
+    )]
     [InlineData(
         "INSERT INTO t VALUES (NULL, 'x', 1)",
         "INSERT INTO t VALUES (100, 'y', 1), (NULL, 'z', 1)",
-        "INSERT INTO t(a, id) VALUES ('w', NULL), ('v', 1 + NULL)")]
+        "INSERT INTO t(a, id) VALUES ('w', NULL), ('v', 1 + NULL)"
+    )]
     [InlineData(
         "INSERT INTO t VALUES (4, 'x', 1), (NULL, 'y', 1) RETURNING id",
         "INSERT INTO t(a) VALUES ('z'), ((SELECT count(*) FROM t))",
-        "SELECT * FROM t")]
+        "SELECT * FROM t"
+    )]
     [InlineData(
         "INSERT INTO t DEFAULT VALUES",
         "INSERT INTO t DEFAULT VALUES RETURNING id, b",
-        "SELECT last_insert_rowid(), changes(), total_changes()")]
+        "SELECT last_insert_rowid(), changes(), total_changes()"
+    )]
     [InlineData(
         "INSERT INTO seen DEFAULT VALUES",
         "INSERT INTO seen VALUES ('x') RETURNING rowid",
-        "SELECT rowid, a FROM seen")]
+        "SELECT rowid, a FROM seen"
+    )]
     [InlineData(
         "INSERT INTO t(a) VALUES ('x'), (CASE WHEN 1 THEN 0 COLLATE missing END)",
         "INSERT INTO t(a, id) VALUES ('b', 1 + 1), (CASE WHEN ?1 THEN (0 COLLATE missing) ELSE 1 END, 4)",
-        "INSERT INTO t(a) VALUES ('y' COLLATE NOCASE)")]
+        "INSERT INTO t(a) VALUES ('y' COLLATE NOCASE)"
+    )]
     [InlineData(
         "REPLACE INTO family(parent) VALUES (77)",
         "INSERT OR REPLACE INTO family VALUES (NULL, 77)",
         "REPLACE INTO family(parent) VALUES (NULL)",
-        "SELECT * FROM family")]
+        "SELECT * FROM family"
+    )]
     [InlineData(
         "INSERT INTO t(a) VALUES ('x'), ('three')",
         "INSERT OR IGNORE INTO t(a) VALUES ('x'), ('three'), ('y')",
         "INSERT INTO t(a) VALUES ('three') ON CONFLICT DO NOTHING",
-        "INSERT INTO t(a) VALUES ('z')")]
+        "INSERT INTO t(a) VALUES ('z')"
+    )]
     [InlineData(
         "INSERT INTO t(a, b) VALUES ('three', 5) ON CONFLICT(a) DO UPDATE SET b=excluded.b RETURNING *",
         "INSERT INTO t(a) VALUES ('x') RETURNING *",
-        "REPLACE INTO t(a) VALUES ('three') RETURNING *")]
+        "REPLACE INTO t(a) VALUES ('three') RETURNING *"
+    )]
     [InlineData(
         "INSERT INTO auto(a) VALUES ('x')",
         "INSERT OR IGNORE INTO auto(a) VALUES ('x'), ('y')",
         "INSERT INTO auto(a) VALUES ('z')",
-        "SELECT * FROM sqlite_sequence")]
+        "SELECT * FROM sqlite_sequence"
+    )]
     [InlineData(
         "INSERT INTO auto(a) VALUES ('x'); DELETE FROM auto",
         "INSERT INTO auto VALUES (NULL, 'y')",
         "INSERT INTO auto VALUES (50, 'z'), (NULL, 'w')",
-        "SELECT * FROM sqlite_sequence")]
+        "SELECT * FROM sqlite_sequence"
+    )]
     [InlineData(
         "INSERT INTO plain VALUES (1, 2)",
         "INSERT INTO plain(b) VALUES (3), (4)",
         "INSERT INTO plain DEFAULT VALUES",
-        "SELECT rowid, * FROM plain")]
+        "SELECT rowid, * FROM plain"
+    )]
     [InlineData(
         "INSERT INTO \"odd 'one\"(\"first one\") VALUES (1) RETURNING *",
         "INSERT INTO [odd 'one] VALUES (1, NULL, 'x') RETURNING *",
-        "INSERT INTO `odd 'one`(rowid) VALUES ('row')")]
+        "INSERT INTO `odd 'one`(rowid) VALUES ('row')"
+    )]
     [InlineData(
         "INSERT INTO made(a) VALUES (5) RETURNING *",
         "INSERT INTO made VALUES (NULL, 6)",
         "INSERT INTO made VALUES (7, 6), (NULL, 2) RETURNING *",
-        "INSERT INTO made VALUES (1, 2, 3)")]
+        "INSERT INTO made VALUES (1, 2, 3)"
+    )]
     [InlineData(
-        "INSERT INTO misnamed(a) VALUES (1)", "INSERT INTO misnamed VALUES (NULL, 2)", "SELECT * FROM misnamed")]
+        "INSERT INTO misnamed(a) VALUES (1)",
+        "INSERT INTO misnamed VALUES (NULL, 2)",
+        "SELECT * FROM misnamed"
+    )]
     [InlineData("INSERT INTO keyed VALUES (1, 2)", "INSERT INTO keyed(k) VALUES (NULL)", "SELECT last_insert_rowid()")]
     [InlineData("INSERT INTO down(a) VALUES (1)", "INSERT INTO down VALUES (NULL, 5) RETURNING rowid, *")]
     [InlineData(
         "INSERT INTO noted(a) VALUES (1)",
         "INSERT INTO noted(a) VALUES (2), (3) RETURNING id",
-        "SELECT rowid, * FROM plain")]
+        "SELECT rowid, * FROM plain"
+    )]
     [InlineData(
-        "REPLACE INTO tree(a) VALUES (5)", "INSERT INTO tree(a) VALUES (6), (7) RETURNING id", "SELECT * FROM tree")]
+        "REPLACE INTO tree(a) VALUES (5)",
+        "INSERT INTO tree(a) VALUES (6), (7) RETURNING id",
+        "SELECT * FROM tree"
+    )]
     [InlineData(
         "INSERT INTO v VALUES ('x')",
         "INSERT INTO f VALUES ('some words')",
         "INSERT INTO f(body) VALUES ('more')",
-        "SELECT rowid, * FROM f")]
+        "SELECT rowid, * FROM f"
+    )]
     [InlineData(
         "INSERT INTO t(a) SELECT a || '!' FROM t",
         "WITH c AS (SELECT 'q' AS q) INSERT INTO t(a) SELECT q FROM c",
-        "SELECT * FROM t")]
+        "SELECT * FROM t"
+    )]
     [InlineData(
         "INSERT INTO t VALUES (-5, 'x', 1); DELETE FROM t WHERE id > 0",
         "INSERT INTO t(a) VALUES ('y')",
-        "SELECT * FROM t")]
+        "SELECT * FROM t"
+    )]
     [InlineData(
         "INSERT INTO t(id) VALUES ('text')",
         "INSERT INTO t(id) VALUES ('12')",
         "INSERT INTO t(id) VALUES (1.5)",
         "INSERT INTO t(nothing) VALUES (1)",
-        "INSERT INTO t(a) VALUES (1, 2)")]
+        "INSERT INTO t(a) VALUES (1, 2)"
+    )]
     [InlineData(
         "CREATE TABLE new(id INTEGER PRIMARY KEY, a); INSERT INTO new(a) VALUES (1)",
         "INSERT INTO new(a) VALUES (2) RETURNING id",
         "DROP TABLE t; CREATE TABLE t(a); INSERT INTO t VALUES (1)",
-        "INSERT INTO t VALUES (2) RETURNING rowid, *")]
+        "INSERT INTO t VALUES (2) RETURNING rowid, *"
+    )]
     [InlineData(
         "INSERT INTO plain(a) VALUES (1) ON CONFLICT DO UPDATE SET a=abs(1, 2) RETURNING rowid, a",
         "INSERT INTO plain(a) VALUES (2) ON CONFLICT DO UPDATE SET a=abs(1, 2)",
         "INSERT INTO plain(a) VALUES (1) ON CONFLICT DO UPDATE SET a=abs(1, 2) RETURNING rowid, a",
         "INSERT INTO plain(a) VALUES (3)",
-        "SELECT rowid, a FROM plain")]
+        "SELECT rowid, a FROM plain"
+    )]
     [InlineData("INSERT INTO plain(a, b) VALUES (2, 1), (0, 1), (-(max(1)), 'b')", "SELECT rowid, a FROM plain")]
     public async Task IdsAreThoseOfSqliteAsync(params string[] script)
     {
@@ -138,11 +164,16 @@ public sealed class GeneratedIdTests
         await using TestDatabase plain = await OpenAsync();
         var ids = new GeneratedIds();
         using IdShare share = ids.Open(1);
-        using TestTransaction transaction = await TestTransaction.BeginAsync(
-            database, head => head with { Ids = share });
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database, head =>
+            head with
+            {
+                Ids = share,
+            }
+        );
         string[] request = ["BEGIN", .. script, "COMMIT"];
-        SqlAnswer answer = (await plain.ExecuteAsync(
-            new SqlRequest([.. request.Select(static sql => new SqlStatement(sql))])))[0];
+        SqlAnswer answer = (
+            await plain.ExecuteAsync(new SqlRequest([.. request.Select(static sql => new SqlStatement(sql))]))
+        )[0];
         string expected = string.Join('\n', answer.Results.Skip(1).SkipLast(1).Select(TestDatabase.Text));
 
         Assert.Equal(expected, string.Join('\n', script.Select(sql => transaction.Execute(sql))));
@@ -161,7 +192,8 @@ public sealed class GeneratedIdTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
             "CREATE TABLE parent(id INTEGER PRIMARY KEY AUTOINCREMENT, name); CREATE TABLE child(id INTEGER PRIMARY "
-                + "KEY, parent REFERENCES parent, name); INSERT INTO parent(name) VALUES ('first')");
+                + "KEY, parent REFERENCES parent, name); INSERT INTO parent(name) VALUES ('first')"
+        );
         var ids = new GeneratedIds();
         var open = new List<(TestTransaction Transaction, IdShare Share, string Parent)>();
         for (int i = 0; i < Clients; i++)
@@ -172,7 +204,9 @@ public sealed class GeneratedIdTests
                 (
                     transaction,
                     share,
-                    transaction.Execute("INSERT INTO parent(name) VALUES (?) RETURNING id", SqlValue.FromInteger(i))));
+                    transaction.Execute("INSERT INTO parent(name) VALUES (?) RETURNING id", SqlValue.FromInteger(i))
+                )
+            );
         }
 
         for (int child = 0; child < 3; child++)
@@ -182,7 +216,8 @@ public sealed class GeneratedIdTests
                 Assert.StartsWith(
                     "changed 1 last ",
                     transaction.Execute($"INSERT INTO child(parent, name) VALUES ({parent}, 'c')"),
-                    StringComparison.Ordinal);
+                    StringComparison.Ordinal
+                );
             }
         }
 
@@ -195,9 +230,13 @@ public sealed class GeneratedIdTests
             transaction.Dispose();
         }
 
-        Assert.Equal($"{Clients}|{Clients * 3}|3|3", await database.RowsAsync(
-            "SELECT (SELECT count(*) - 1 FROM parent), count(*), min(n), max(n)"
-                + " FROM child JOIN (SELECT parent AS p, count(*) AS n FROM child GROUP BY parent) ON parent=p"));
+        Assert.Equal(
+            $"{Clients}|{Clients * 3}|3|3",
+            await database.RowsAsync(
+                "SELECT (SELECT count(*) - 1 FROM parent), count(*), min(n), max(n)"
+                    + " FROM child JOIN (SELECT parent AS p, count(*) AS n FROM child GROUP BY parent) ON parent=p"
+            )
+        );
     }
 
     [Fact]
@@ -207,12 +246,19 @@ public sealed class GeneratedIdTests
         GeneratedIds ids = new();
         using (IdShare share = ids.Open(1))
         {
-            using TestTransaction transaction = await TestTransaction.BeginAsync(
-                database, head => head with { Ids = share });
+            using TestTransaction transaction = await TestTransaction.BeginAsync(database, head =>
+                head with
+                {
+                    Ids = share,
+                }
+            );
             Assert.Equal("4", transaction.Execute("INSERT INTO t(a) VALUES ('mine') RETURNING id"));
             await database.ExecuteAsync("INSERT INTO t(a) VALUES ('theirs')");
             Assert.Contains(
-                "have inserted rows into t with the ids", await transaction.CommitAsync(), StringComparison.Ordinal);
+                "have inserted rows into t with the ids",
+                await transaction.CommitAsync(),
+                StringComparison.Ordinal
+            );
             ids.RecordConflict("t");
         }
 
@@ -224,11 +270,13 @@ public sealed class GeneratedIdTests
         beside.Execute("INSERT INTO t(a) VALUES ('beside')");
         await database.ExecuteAsync(
             "INSERT INTO t(a) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200) SELECT i "
-                + "FROM n");
+                + "FROM n"
+        );
         Assert.Equal("", await again.CommitAsync());
         await database.ExecuteAsync(
             "INSERT INTO t(a) WITH RECURSIVE n(i) AS (SELECT 1001 UNION ALL SELECT i + 1 FROM n WHERE i < 1200) "
-                + "SELECT i FROM n");
+                + "SELECT i FROM n"
+        );
         Assert.Equal("", await beside.CommitAsync());
     }
 
@@ -272,8 +320,12 @@ public sealed class GeneratedIdTests
     {
         await using TestDatabase database = await OpenAsync();
         using IdShare share = new GeneratedIds().Open(1);
-        using TestTransaction transaction = await TestTransaction.BeginAsync(
-            database, head => head with { Ids = share });
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database, head =>
+            head with
+            {
+                Ids = share,
+            }
+        );
         Assert.Equal("changed 1 last 4", transaction.Execute(sql));
         await database.ExecuteAsync("INSERT INTO t(a) VALUES ('theirs')");
         Assert.StartsWith("517", await transaction.CommitAsync(), StringComparison.Ordinal);
@@ -286,12 +338,17 @@ public sealed class GeneratedIdTests
     {
         await using TestDatabase database = await OpenAsync();
         using IdShare share = new GeneratedIds().Open(1);
-        using TestTransaction transaction = await TestTransaction.BeginAsync(
-            database, head => head with { Ids = share });
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database, head =>
+            head with
+            {
+                Ids = share,
+            }
+        );
         Assert.Equal("changed 1 last 4", transaction.Execute("REPLACE INTO t(a) VALUES ('mine')"));
         await database.ExecuteAsync(
             "CREATE TRIGGER more AFTER INSERT ON t WHEN new.a=0 BEGIN INSERT INTO t(a) VALUES (1); END;"
-                + "INSERT INTO t(a) VALUES ('theirs')");
+                + "INSERT INTO t(a) VALUES ('theirs')"
+        );
         Assert.StartsWith("517", await transaction.CommitAsync(), StringComparison.Ordinal);
         Assert.Equal("'theirs'", await database.RowsAsync("SELECT a FROM t WHERE id=4"));
     }
@@ -302,8 +359,12 @@ public sealed class GeneratedIdTests
     {
         await using TestDatabase database = await OpenAsync();
         using IdShare share = new GeneratedIds().Open(1);
-        using TestTransaction transaction = await TestTransaction.BeginAsync(
-            database, head => head with { Ids = share });
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database, head =>
+            head with
+            {
+                Ids = share,
+            }
+        );
         transaction.Execute("INSERT INTO t(a) VALUES ('mine')");
         await database.ExecuteAsync("INSERT INTO t(a) VALUES ('theirs')");
         Assert.Contains("with the ids", await transaction.CommitAsync(), StringComparison.Ordinal);
@@ -313,7 +374,11 @@ public sealed class GeneratedIdTests
         told.Begin(SqlFormat.CommandAnswerBytesMax);
         told.WriteChange(0, 0, 0);
         var head = new TransactionHead(
-            TestDatabase.TimeOf(database.Index), 1, SqlRequest.DefaultStepBudget, ForeignKeysOff: false);
+            TestDatabase.TimeOf(database.Index),
+            1,
+            SqlRequest.DefaultStepBudget,
+            ForeignKeysOff: false
+        );
         byte[] command = TransactionCodec.Encode(head, [new TransactionCall(default) { Digest = told.Digest() }]);
         Assert.Equal("", await TestTransaction.CommitAsync(database, command));
     }
@@ -324,8 +389,12 @@ public sealed class GeneratedIdTests
     {
         await using TestDatabase database = await OpenAsync();
         using IdShare share = new GeneratedIds().Open(1);
-        using TestTransaction transaction = await TestTransaction.BeginAsync(
-            database, head => head with { Ids = share });
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database, head =>
+            head with
+            {
+                Ids = share,
+            }
+        );
         transaction.Execute("INSERT INTO t(a, b) VALUES ('three', 5) ON CONFLICT(a) DO UPDATE SET b=excluded.b");
         transaction.Execute("INSERT OR IGNORE INTO t(a) VALUES ('three')");
         await database.ExecuteAsync("INSERT INTO t(a) VALUES ('theirs')");
@@ -393,21 +462,28 @@ public sealed class GeneratedIdTests
     {
         await using TestDatabase database = await OpenAsync();
         using IdShare share = new GeneratedIds().Open(1);
-        using TestTransaction transaction = await TestTransaction.BeginAsync(
-            database, head => head with { Ids = share });
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database, head =>
+            head with
+            {
+                Ids = share,
+            }
+        );
         transaction.Execute("INSERT INTO t(a) VALUES ('x')");
         Assert.Equal("", await transaction.CommitAsync());
         string written = TestDatabase.Text(
-            await database.ExecuteAsync("INSERT INTO t(a, \"id\") VALUES ('x', graft_id('t'))"));
+            await database.ExecuteAsync("INSERT INTO t(a, \"id\") VALUES ('x', graft_id('t'))")
+        );
         Assert.Contains(Refusals.OwnFunction, written, StringComparison.Ordinal);
         Assert.Contains(
             Refusals.OwnFunction,
             TestDatabase.Text(await database.ExecuteAsync("INSERT INTO t(a) VALUES (graft_id('t'))")),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Contains(
             "no such function",
             TestDatabase.Text(await database.QueryAsync("SELECT graft_id('t')")),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     private static async Task<TestDatabase> OpenAsync()

@@ -37,12 +37,16 @@ public sealed class GeneratedTransactionTests
         var behind = new List<ReadOnlyMemory<byte>>();
         var answers = new List<ReadOnlyMemory<byte>>();
         int committed = 0;
-        for (int at = 0; at < script.Length;)
+        for (int at = 0; at < script.Length; )
         {
             int end = Math.Min(script.Length, at + random.Next(1, 6));
             using IdShare share = ids.Open(seed);
-            using TestTransaction transaction = await TestTransaction.BeginAsync(
-                database, head => head with { Ids = share });
+            using TestTransaction transaction = await TestTransaction.BeginAsync(database, head =>
+                head with
+                {
+                    Ids = share,
+                }
+            );
             var told = new List<string>();
             for (; at < end && transaction.Run.IsOpen; at++)
             {
@@ -51,7 +55,8 @@ public sealed class GeneratedTransactionTests
 
             // An unrelated write changes the page layout and the batch.
             ReadOnlyMemory<byte> apart = SqlWire.Encode(
-                TestDatabase.Request("INSERT INTO apart VALUES (hex(randomblob(3000)))"));
+                TestDatabase.Request("INSERT INTO apart VALUES (hex(randomblob(3000)))")
+            );
             at = Math.Max(at, end);
             if (!transaction.Run.IsOpen || transaction.Run.WhyNotCommit() is not null)
             {
@@ -68,14 +73,15 @@ public sealed class GeneratedTransactionTests
             answers.AddRange(given);
         }
 
-        for (int at = 0; at < behind.Count;)
+        for (int at = 0; at < behind.Count; )
         {
             int end = Math.Min(behind.Count, at + random.Next(1, 8));
             ReadOnlyMemory<byte>[] given = await other.ApplyCommandsAsync([.. behind[at..end]]);
             await other.CommitAsync();
             Assert.Equal(
                 answers[at..end].Select(static answer => Convert.ToHexString(answer.Span)),
-                given.Select(static answer => Convert.ToHexString(answer.Span)));
+                given.Select(static answer => Convert.ToHexString(answer.Span))
+            );
             at = end;
         }
 
@@ -84,6 +90,7 @@ public sealed class GeneratedTransactionTests
     }
 
     private static ulong Number(string variable, ulong otherwise) =>
-        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text ? ulong.Parse(
-            text, CultureInfo.InvariantCulture) : otherwise;
+        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
+            ? ulong.Parse(text, CultureInfo.InvariantCulture)
+            : otherwise;
 }

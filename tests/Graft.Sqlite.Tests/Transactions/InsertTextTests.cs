@@ -18,41 +18,53 @@ public sealed class InsertTextTests
     [InlineData(
         "insert into T (a, b) values (?1, :b), (3, (SELECT max(a) FROM t)) returning *",
         "insert into T (a, b, \"id\") values (?1, :b, graft_id('t', 1)), (3, (SELECT max(a) FROM t), graft_id('t', "
-            + "1)) returning *")]
+            + "1)) returning *"
+    )]
     [InlineData("INSERT INTO t VALUES (?, 1, 2), (?, 1, 2) RETURNING id", null)]
     [InlineData(
         "INSERT INTO t VALUES (?, 1, 2) RETURNING id",
-        "INSERT INTO t VALUES (coalesce(?, graft_id('t', 1)), 1, 2) RETURNING id")]
+        "INSERT INTO t VALUES (coalesce(?, graft_id('t', 1)), 1, 2) RETURNING id"
+    )]
     [InlineData("INSERT INTO t VALUES (NULL, 1, 2)", "INSERT INTO t VALUES (graft_id('t'), 1, 2)")]
     [InlineData(
         "INSERT INTO t VALUES (?, 1, 2), (7, 1, 2)",
-        "INSERT INTO t VALUES (coalesce(?, graft_id('t')), 1, 2), (7, 1, 2)")]
+        "INSERT INTO t VALUES (coalesce(?, graft_id('t')), 1, 2), (7, 1, 2)"
+    )]
     [InlineData(
         "INSERT INTO t(a, rowid) VALUES (1, @x + 1)",
-        "INSERT INTO t(a, rowid) VALUES (1, coalesce(@x + 1, graft_id('t')))")]
+        "INSERT INTO t(a, rowid) VALUES (1, coalesce(@x + 1, graft_id('t')))"
+    )]
     [InlineData(
-        "INSERT INTO main.\"t\" AS x DEFAULT VALUES;", "INSERT INTO main.\"t\" AS x (\"id\") VALUES (graft_id('t'));")]
+        "INSERT INTO main.\"t\" AS x DEFAULT VALUES;",
+        "INSERT INTO main.\"t\" AS x (\"id\") VALUES (graft_id('t'));"
+    )]
     [InlineData(
         "INSERT INTO plain VALUES (1, ','), (f(2, 3), 4) -- end",
         "INSERT INTO plain(\"a\", \"b\", \"rowid\") VALUES (1, ',', graft_id('plain', 0, '\"a\", \"b\"')), "
-            + "(f(2, 3), 4, graft_id('plain')) -- end")]
+            + "(f(2, 3), 4, graft_id('plain')) -- end"
+    )]
     [InlineData(
         "INSERT OR IGNORE INTO [it's odd](`first one`) VALUES (1) ON CONFLICT DO NOTHING",
         "INSERT OR IGNORE INTO [it's odd](`first one`, \"the key\") VALUES (1, graft_id('it''s odd')) ON CONFLICT DO "
-            + "NOTHING")]
+            + "NOTHING"
+    )]
     [InlineData(
         "INSERT OR REPLACE INTO t(a /* the a */) VALUES (1 -- one\n)",
-        "INSERT OR REPLACE INTO t(a /* the a */, \"id\") VALUES (1 -- one\n, graft_id('t'))")]
+        "INSERT OR REPLACE INTO t(a /* the a */, \"id\") VALUES (1 -- one\n, graft_id('t'))"
+    )]
     [InlineData(
         "REPLACE INTO t(a) VALUES (1) ON CONFLICT(a) DO UPDATE SET b=(1)",
-        "REPLACE INTO t(a, \"id\") VALUES (1, graft_id('t')) ON CONFLICT(a) DO UPDATE SET b=(1)")]
+        "REPLACE INTO t(a, \"id\") VALUES (1, graft_id('t')) ON CONFLICT(a) DO UPDATE SET b=(1)"
+    )]
     [InlineData(
         "SELECT 1; INSERT INTO t(a) VALUES (1); DELETE FROM t; INSERT INTO t(a) VALUES (2)",
         "SELECT 1; INSERT INTO t(a, \"id\") VALUES (1, graft_id('t')); DELETE FROM t; INSERT INTO t(a, \"id\") VALUES "
-            + "(2, graft_id('t'))")]
+            + "(2, graft_id('t'))"
+    )]
     [InlineData(
         "INSERT INTO t(a) VALUES (1); DROP TABLE t; INSERT INTO t(a) VALUES (2)",
-        "INSERT INTO t(a, \"id\") VALUES (1, graft_id('t')); DROP TABLE t; INSERT INTO t(a) VALUES (2)")]
+        "INSERT INTO t(a, \"id\") VALUES (1, graft_id('t')); DROP TABLE t; INSERT INTO t(a) VALUES (2)"
+    )]
     [InlineData("INSERT INTO tree(parent) VALUES (7)", "INSERT INTO tree(parent, \"id\") VALUES (7, graft_id('tree'))")]
     [InlineData("INSERT OR REPLACE INTO tree(parent) VALUES (7)", null)]
     [InlineData("REPLACE INTO tree DEFAULT VALUES", null)]

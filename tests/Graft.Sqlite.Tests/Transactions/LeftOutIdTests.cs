@@ -27,16 +27,19 @@ public sealed class LeftOutIdTests
 
     [Fact]
     public Task A_loaded_table_does_not_inherit_id_gaps() =>
-        ExpectConflictAsync(
-            [Insert],
-            static database => SnapshotTests.LoadAsync(
-                database, LoadedDatabaseTests.Make($"PRAGMA page_size=4096; {Schema} {UseAndDelete}")));
+        ExpectConflictAsync([Insert], static database =>
+            SnapshotTests.LoadAsync(
+                database,
+                LoadedDatabaseTests.Make($"PRAGMA page_size=4096; {Schema} {UseAndDelete}")
+            )
+        );
 
     private static async Task ExpectConflictAsync(string[] script, Func<TestDatabase, Task<SqlAnswer>> useAndDelete)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
-            $"{Schema} INSERT INTO auto VALUES (5, 1); DELETE FROM auto; CREATE TABLE other(a)");
+            $"{Schema} INSERT INTO auto VALUES (5, 1); DELETE FROM auto; CREATE TABLE other(a)"
+        );
         var ids = new GeneratedIds();
         using IdShare ofLate = ids.Open(1);
         using IdShare ofFirst = ids.Open(2);

@@ -15,35 +15,46 @@ public sealed class LostNodeTests
     [InlineData(true, false)]
     [InlineData(true, true)]
     public void A_transaction_is_soon_known_to_be_lost_with_its_node(bool isStopped, bool areAllLost) =>
-        ClusterTests.Play(async (world, at) =>
-        {
-            await world.StartThreeAsync();
-            var seams = new ClientSeams { Network = world.Network.At("client"), Time = world.World.Time, Seed = 7 };
-            await using var client = new GraftClient(
-                new ClientOptions { Seeds = [.. world.Nodes.Keys.Select(NodeWorld.At)] }, seams);
-            await using SqlTransaction transaction = await SqlTransaction.BeginAsync(
-                (query, level, cancellation) => client.QueryAsync(query, level, Timeout, cancellation),
-                (command, cancellation) => client.WriteAsync(command, Timeout, cancellation));
-            await transaction.ExecuteAsync(TestDatabase.Request("CREATE TABLE t(a)"));
-            string[] names = [.. world.Nodes.Keys];
-            string node = names.Single(name => at(name).Machine.OpenTransactions.Open == 1);
-            foreach (string lost in areAllLost ? names : [node])
+        ClusterTests.Play(
+            async (world, at) =>
             {
-                if (isStopped)
+                await world.StartThreeAsync();
+                var seams = new ClientSeams
                 {
-                    await world.StopAsync(lost);
-                }
-                else
+                    Network = world.Network.At("client"),
+                    Time = world.World.Time,
+                    Seed = 7,
+                };
+                await using var client = new GraftClient(
+                    new ClientOptions { Seeds = [.. world.Nodes.Keys.Select(NodeWorld.At)] },
+                    seams
+                );
+                await using SqlTransaction transaction = await SqlTransaction.BeginAsync(
+                    (query, level, cancellation) => client.QueryAsync(query, level, Timeout, cancellation),
+                    (command, cancellation) => client.WriteAsync(command, Timeout, cancellation)
+                );
+                await transaction.ExecuteAsync(TestDatabase.Request("CREATE TABLE t(a)"));
+                string[] names = [.. world.Nodes.Keys];
+                string node = names.Single(name => at(name).Machine.OpenTransactions.Open == 1);
+                foreach (string lost in areAllLost ? names : [node])
                 {
-                    world.Network.Cut("client", lost);
+                    if (isStopped)
+                    {
+                        await world.StopAsync(lost);
+                    }
+                    else
+                    {
+                        world.Network.Cut("client", lost);
+                    }
                 }
+
+                TimeSpan began = world.World.Time.Elapsed;
+                await Assert.ThrowsAsync<TransactionConflictException>(async () =>
+                    await transaction.ExecuteAsync(TestDatabase.Request("INSERT INTO t VALUES (1)"))
+                );
+
+                Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.Zero, TimeSpan.FromSeconds(15));
+                await Assert.ThrowsAsync<TransactionConflictException>(async () => await transaction.CommitAsync());
             }
-
-            TimeSpan began = world.World.Time.Elapsed;
-            await Assert.ThrowsAsync<TransactionConflictException>(
-                async () => await transaction.ExecuteAsync(TestDatabase.Request("INSERT INTO t VALUES (1)")));
-
-            Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.Zero, TimeSpan.FromSeconds(15));
-            await Assert.ThrowsAsync<TransactionConflictException>(async () => await transaction.CommitAsync());
-        });
+        );
 }

@@ -10,13 +10,17 @@ internal sealed class TestTransaction : IDisposable
     private readonly TransactionHead _head;
 
     private TestTransaction(
-        TestDatabase database, byte[] image, TransactionHead head, StatementRights? rights, SqlRules rules)
+        TestDatabase database,
+        byte[] image,
+        TransactionHead head,
+        StatementRights? rights,
+        SqlRules rules
+    )
     {
         (_database, _head) = (database, head);
         string path = Path.Combine(_directory, "fork.db");
         File.WriteAllBytes(path, image);
-        _factory = new ConnectionFactory(
-            new Engine(SqliteLibrary.Load(null), foreignKeys: true, rules), _directory);
+        _factory = new ConnectionFactory(new Engine(SqliteLibrary.Load(null), foreignKeys: true, rules), _directory);
         _session = new WriterSession(_factory.OpenWriter(path), _factory);
         Run = new TransactionRun(_session);
         Run.Begin(head, rights);
@@ -34,16 +38,25 @@ internal sealed class TestTransaction : IDisposable
 
     /// <summary>Begins a transaction on the currently committed state.</summary>
     internal static async Task<TestTransaction> BeginAsync(
-        TestDatabase database, Func<TransactionHead, TransactionHead>? change = null, StatementRights? rights = null,
-        SqlRules? rules = null)
+        TestDatabase database,
+        Func<TransactionHead, TransactionHead>? change = null,
+        StatementRights? rights = null,
+        SqlRules? rules = null
+    )
     {
         var head = new TransactionHead(
             TestDatabase.TimeOf(database.Index).AddMilliseconds(250),
             TestDatabase.SeedOf(database.Index + 1000),
             SqlRequest.DefaultStepBudget,
-            ForeignKeysOff: false);
+            ForeignKeysOff: false
+        );
         return new TestTransaction(
-            database, await database.ImageAsync(), change?.Invoke(head) ?? head, rights, rules ?? SqlRules.Newest);
+            database,
+            await database.ImageAsync(),
+            change?.Invoke(head) ?? head,
+            rights,
+            rules ?? SqlRules.Newest
+        );
     }
 
     /// <summary>Runs a call with one SQL string.</summary>

@@ -75,6 +75,9 @@ public sealed class ToldResultTests
         transaction.Execute("INSERT INTO item VALUES (4, 'new', 1)");
         Assert.Equal("", await transaction.CommitAsync());
         Assert.Contains(
-            "isn't allowed in a write", TestDatabase.Text(await database.ExecuteAsync(sql)), StringComparison.Ordinal);
+            "isn't allowed in a write",
+            TestDatabase.Text(await database.ExecuteAsync(sql)),
+            StringComparison.Ordinal
+        );
     }
 }

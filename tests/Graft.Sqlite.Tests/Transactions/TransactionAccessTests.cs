@@ -17,10 +17,14 @@ public sealed class TransactionAccessTests
         Assert.Contains(
             "ada lacks the permission read:secret",
             transaction.Execute("SELECT * FROM secret"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Equal("NULL", transaction.Execute("SELECT graft_id('secret')"));
         Assert.Contains(
-            "lacks the permission", transaction.Execute("INSERT INTO secret(a) VALUES (1)"), StringComparison.Ordinal);
+            "lacks the permission",
+            transaction.Execute("INSERT INTO secret(a) VALUES (1)"),
+            StringComparison.Ordinal
+        );
         Assert.Contains("lacks the permissions", transaction.Execute("CREATE TABLE x(a)"), StringComparison.Ordinal);
         Assert.Equal("", await transaction.CommitAsync());
         Assert.Equal("1|'mine'", await database.RowsAsync("SELECT * FROM t"));
@@ -41,12 +45,17 @@ public sealed class TransactionAccessTests
     public async Task ForeignKeysStayOnForAnAccountThatMayNotChangeTheSchemaAsync()
     {
         await using TestDatabase database = await OpenAsync("read:t,write:t");
-        using TestTransaction transaction = await BeginAsync(
-            database, static head => head with { ForeignKeysOff = true });
+        using TestTransaction transaction = await BeginAsync(database, static head =>
+            head with
+            {
+                ForeignKeysOff = true,
+            }
+        );
         Assert.Contains(
             "a change of the schema takes",
             transaction.Execute("INSERT INTO t(a) VALUES ('mine')"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.False(transaction.Run.IsOpen);
     }
 
@@ -71,28 +80,34 @@ public sealed class TransactionAccessTests
     }
 
     private static Task<TestTransaction> BeginAsync(
-        TestDatabase database, Func<TransactionHead, TransactionHead>? change = null) =>
+        TestDatabase database,
+        Func<TransactionHead, TransactionHead>? change = null
+    ) =>
         TestTransaction.BeginAsync(
             database,
             head => (change?.Invoke(head) ?? head) with { User = "ada" },
-            new BytecodePermissionCheck(database.Machine.Accounts.Accounts["ada"], "ada", isQuery: false));
+            new BytecodePermissionCheck(database.Machine.Accounts.Accounts["ada"], "ada", isQuery: false)
+        );
 
     private static async Task<TestDatabase> OpenAsync(string permissions)
     {
         TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
             "CREATE TABLE t(id INTEGER PRIMARY KEY, a); CREATE TABLE secret(id INTEGER PRIMARY KEY, a);"
-            + "INSERT INTO secret VALUES (41, 'x')");
+                + "INSERT INTO secret VALUES (41, 'x')"
+        );
         await PutAsync(database, 0, permissions);
         return database;
     }
 
     private static async Task PutAsync(TestDatabase database, ulong revision, string permissions)
     {
-        AccountRights rights = permissions.Split(',').Aggregate(
-            AccountRights.None, static (so, permission) => so.Change(permission, isGranted: true)!);
+        AccountRights rights = permissions
+            .Split(',')
+            .Aggregate(AccountRights.None, static (so, permission) => so.Change(permission, isGranted: true)!);
         ReadOnlyMemory<byte>[] answers = await database.ApplyCommandsAsync(
-            SqlWire.Encode(new AccountChange.Put(revision, "ada", rights, Password.Value)));
+            SqlWire.Encode(new AccountChange.Put(revision, "ada", rights, Password.Value))
+        );
         await database.CommitAsync();
         Assert.Null(SqlWire.DecodeAnswer(answers[0]).Refusal);
     }

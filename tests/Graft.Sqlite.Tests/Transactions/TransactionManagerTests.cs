@@ -27,7 +27,8 @@ public sealed class TransactionManagerTests
         };
 
         OpenTransaction slow = await desk.BeginAsync(
-            new SqlTransactionOptions { LifeMax = TimeSpan.FromSeconds(life) });
+            new SqlTransactionOptions { LifeMax = TimeSpan.FromSeconds(life) }
+        );
 
         Assert.False(wasIdleOpen);
         Assert.Equal(goesOn ? null : "it was open for 5 s", slow.WhyExpired);
@@ -45,18 +46,21 @@ public sealed class TransactionManagerTests
     [Fact]
     public async Task A_sort_in_a_transaction_cannot_fill_the_disk()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(
-            static options => options with { TemporaryBytesMax = 8 << 20 });
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                TemporaryBytesMax = 8 << 20,
+            }
+        );
         OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(new SqlTransactionOptions());
         SqlRequest request = TestDatabase.Request(
             "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 100) SELECT count(*) FROM (SELECT "
-                + "randomblob(1000000) b FROM n ORDER BY b)");
+                + "randomblob(1000000) b FROM n ORDER BY b)"
+        );
 
-        ReadOnlyMemory<byte> answer = await transaction.CallAsync(
-            request, 1000, TestContext.Current.CancellationToken);
+        ReadOnlyMemory<byte> answer = await transaction.CallAsync(request, 1000, TestContext.Current.CancellationToken);
 
-        Assert.Contains(
-            "disk is full", TestDatabase.Text(SqlWire.DecodeAnswer(answer)), StringComparison.Ordinal);
+        Assert.Contains("disk is full", TestDatabase.Text(SqlWire.DecodeAnswer(answer)), StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -74,7 +78,8 @@ public sealed class TransactionManagerTests
         await database.ExecuteAsync(
             "CREATE TABLE other(a); CREATE VIRTUAL TABLE r USING rtree(id, x0, x1); INSERT INTO r VALUES (4, 0, 1000);"
                 + " CREATE TABLE ends(a); CREATE TRIGGER t AFTER INSERT ON ends BEGIN DELETE FROM r WHERE id=4;"
-                + " SELECT raise(ROLLBACK, 'no'); END");
+                + " SELECT raise(ROLLBACK, 'no'); END"
+        );
         TransactionManager desk = database.Machine.Transactions;
         OpenTransaction lost = await desk.BeginAsync(new SqlTransactionOptions());
         Assert.Equal("changed 1 last 1", await CallAsync(lost, "INSERT INTO r VALUES (1, 1, 2)"));
@@ -94,7 +99,10 @@ public sealed class TransactionManagerTests
     private static async Task<string> CallAsync(OpenTransaction transaction, string sql)
     {
         ReadOnlyMemory<byte> answer = await transaction.CallAsync(
-            TestDatabase.Request(sql), 1000, TestContext.Current.CancellationToken);
+            TestDatabase.Request(sql),
+            1000,
+            TestContext.Current.CancellationToken
+        );
         return TestDatabase.Text(SqlWire.DecodeAnswer(answer));
     }
 

@@ -24,7 +24,8 @@ public sealed class TransactionTests
         Assert.Equal("changed 1 last 0", transaction.Execute("UPDATE account SET balance=balance+10 WHERE id=2"));
         Assert.Equal(
             "changed 1 last 1",
-            transaction.Execute("INSERT INTO note(text) VALUES (?)", SqlValue.FromText("moved 10")));
+            transaction.Execute("INSERT INTO note(text) VALUES (?)", SqlValue.FromText("moved 10"))
+        );
         Assert.Equal("90\n60\n7", transaction.Execute("SELECT balance FROM account ORDER BY id"));
         Assert.True(transaction.Run.HasWritten);
         Assert.Equal("100\n50\n7", await database.RowsAsync("SELECT balance FROM account ORDER BY id"));
@@ -108,14 +109,16 @@ public sealed class TransactionTests
         Assert.StartsWith(
             "error 1555: ",
             transaction.Execute("INSERT INTO note VALUES (2, 'x'), (1, 'again')"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.StartsWith("error 1: ", transaction.Execute("SELECT nonsense"), StringComparison.Ordinal);
 
         // By default a call continues after an error. With AllOrNothing it stops there but undoes nothing.
         Assert.EndsWith(
             "\nchanged 1 last 3",
             transaction.Execute("INSERT INTO note VALUES (1, 'x'); INSERT INTO note VALUES (3, 'third')"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         string[] texts = ["INSERT INTO note VALUES (4, 'fourth')", "nonsense", "DELETE FROM note"];
         SqlRequest stops = new([.. texts.Select(static sql => new SqlStatement(sql))]) { AllOrNothing = true };
         Assert.DoesNotContain("changed 3", transaction.Execute(stops), StringComparison.Ordinal);
@@ -132,7 +135,8 @@ public sealed class TransactionTests
         transaction.Execute("INSERT INTO note VALUES (1, 'kept')");
         Assert.Equal("changed 0 last 1", transaction.Execute("SAVEPOINT s"));
         transaction.Execute(
-            "INSERT INTO note VALUES (2, 'undone'); CREATE TABLE undone(a); INSERT INTO undone VALUES (1)");
+            "INSERT INTO note VALUES (2, 'undone'); CREATE TABLE undone(a); INSERT INTO undone VALUES (1)"
+        );
         transaction.Execute("savepoint \"inner\"; DELETE FROM note");
         Assert.Equal("changed 0 last 1", transaction.Execute("ROLLBACK TO s"));
         Assert.Equal("error 1: no such table: undone", transaction.Execute("SELECT * FROM undone"));
@@ -179,7 +183,8 @@ public sealed class TransactionTests
         Assert.Contains(
             Refusals.Savepoint,
             TestDatabase.Text(await database.ExecuteAsync("SAVEPOINT s")),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -206,7 +211,8 @@ public sealed class TransactionTests
     {
         await using TestDatabase database = await OpenAsync();
         await database.ExecuteAsync(
-            $"{Deferred}; CREATE VIRTUAL TABLE found USING fts5(a); CREATE TABLE strict(a INT) STRICT");
+            $"{Deferred}; CREATE VIRTUAL TABLE found USING fts5(a); CREATE TABLE strict(a INT) STRICT"
+        );
         using TestTransaction transaction = await TestTransaction.BeginAsync(database);
         transaction.Execute("REPLACE INTO child VALUES (5)");
         transaction.Execute(sql);
@@ -235,12 +241,18 @@ public sealed class TransactionTests
         await using TestDatabase database = await OpenAsync();
         await database.ExecuteAsync(
             "CREATE TABLE parent(id INTEGER PRIMARY KEY); CREATE TABLE child(p REFERENCES parent ON DELETE CASCADE); "
-                + "INSERT INTO parent VALUES (5); INSERT INTO child VALUES (5)");
-        using TestTransaction transaction = await TestTransaction.BeginAsync(
-            database, static head => head with { ForeignKeysOff = true });
+                + "INSERT INTO parent VALUES (5); INSERT INTO child VALUES (5)"
+        );
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database, static head =>
+            head with
+            {
+                ForeignKeysOff = true,
+            }
+        );
         transaction.Execute(
             "PRAGMA foreign_keys=ON; CREATE TABLE next(id INTEGER PRIMARY KEY, more); INSERT INTO next(id) SELECT id "
-                + "FROM parent");
+                + "FROM parent"
+        );
         transaction.Execute("DELETE FROM parent");
         Assert.Contains("1 more rows of child", transaction.Run.WhyNotCommit()!.Message, StringComparison.Ordinal);
         transaction.Execute("DROP TABLE parent; ALTER TABLE next RENAME TO parent");
@@ -251,7 +263,8 @@ public sealed class TransactionTests
         Assert.StartsWith(
             "error 787",
             TestDatabase.Text(await database.ExecuteAsync("INSERT INTO child VALUES (6)")),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
@@ -265,11 +278,14 @@ public sealed class TransactionTests
         string drawn = transaction.Execute("INSERT INTO note VALUES (1, random()) RETURNING text");
         transaction.Execute("SAVEPOINT s");
         Assert.Equal(
-            "20000", transaction.Execute("INSERT INTO note VALUES (2, hex(zeroblob(10000))) RETURNING length(text)"));
+            "20000",
+            transaction.Execute("INSERT INTO note VALUES (2, hex(zeroblob(10000))) RETURNING length(text)")
+        );
         transaction.Execute("ROLLBACK TO s");
         Assert.Equal(
             "1000000",
-            transaction.Execute("INSERT INTO note VALUES (3, hex(zeroblob(500000))) RETURNING length(text)"));
+            transaction.Execute("INSERT INTO note VALUES (3, hex(zeroblob(500000))) RETURNING length(text)")
+        );
         Assert.Equal(drawn, transaction.Execute("SELECT text FROM note WHERE id=1"));
         Assert.Equal("", await transaction.CommitAsync());
         Assert.Equal($"{drawn}\n'{new string('0', 1_000_000)}'", await database.RowsAsync("SELECT text FROM note"));
@@ -282,8 +298,7 @@ public sealed class TransactionTests
         using var database = new ForkedDatabase();
         using var executor = new EntryExecutor(database.Writer);
         TransactionCall[] calls = [Call("SELECT 1"), Call("SELECT length(hex(zeroblob(10000)))"), Call("SELECT 1")];
-        var head = new TransactionHead(
-            TestDatabase.Start, 1, SqlRequest.DefaultStepBudget, ForeignKeysOff: false);
+        var head = new TransactionHead(TestDatabase.Start, 1, SqlRequest.DefaultStepBudget, ForeignKeysOff: false);
         database.Writer.Begin();
 
         Assert.Equal(CallEnd.Done, RecordedCalls.Run(executor, head, calls, isAgain: false, out _));
@@ -298,8 +313,12 @@ public sealed class TransactionTests
     public async Task AllCallsShareOneBudgetAsync()
     {
         await using TestDatabase database = await OpenAsync();
-        using TestTransaction transaction = await TestTransaction.BeginAsync(
-            database, static head => head with { StepBudget = 50_000 });
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database, static head =>
+            head with
+            {
+                StepBudget = 50_000,
+            }
+        );
         const string Counts =
             "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000) SELECT sum(i) FROM n";
         int calls = 0;
@@ -307,14 +326,14 @@ public sealed class TransactionTests
         do
         {
             answer = transaction.Execute(Counts);
-        }
-        while (answer == "500500" && ++calls < 10);
+        } while (answer == "500500" && ++calls < 10);
 
         Assert.InRange(calls, 1, 5);
         Assert.StartsWith(
             "refused 9: the request is too expensive: it took more than its 50000 steps",
             answer,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.False(transaction.Run.IsOpen);
         transaction.BeginAgain();
         Assert.Equal("500500", transaction.Execute(Counts));
@@ -328,13 +347,15 @@ public sealed class TransactionTests
         await using TestDatabase database = await OpenAsync();
         await database.ExecuteAsync(
             "CREATE TABLE closed(a); CREATE TRIGGER tr BEFORE INSERT ON closed BEGIN SELECT RAISE(ROLLBACK, 'no'); "
-                + "END");
+                + "END"
+        );
         using TestTransaction transaction = await TestTransaction.BeginAsync(database);
         transaction.Execute("INSERT INTO note VALUES (1, 'gone')");
         Assert.StartsWith(
             "error 1",
             transaction.Execute($"{killer}; INSERT INTO note VALUES (2, 'never')"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.False(transaction.Run.IsOpen);
         transaction.BeginAgain();
         Assert.Equal("0", transaction.Execute("SELECT count(*) FROM note"));
@@ -354,7 +375,8 @@ public sealed class TransactionTests
         ReadOnlyMemory<byte>[] answers = await database.ApplyCommandsAsync(
             SqlWire.Encode(TestDatabase.Request("INSERT INTO account VALUES (8, 'theirs', 2)")),
             transaction.Run.Command(),
-            SqlWire.Encode(TestDatabase.Request("INSERT INTO note VALUES (3, 'behind')")));
+            SqlWire.Encode(TestDatabase.Request("INSERT INTO note VALUES (3, 'behind')"))
+        );
         await database.CommitAsync();
         Assert.Equal(ResultCode.BusySnapshot, SqlWire.DecodeAnswer(answers[1]).Refusal!.Code);
         Assert.Equal("'theirs'", await database.RowsAsync("SELECT owner FROM account WHERE id=8"));
@@ -367,9 +389,11 @@ public sealed class TransactionTests
         await using TestDatabase database = await OpenAsync();
         using TestTransaction transaction = await TestTransaction.BeginAsync(database);
         string first = transaction.Execute(
-            "INSERT INTO note VALUES (1, strftime('%Y-%m-%d %H:%M:%f', 'now') || random()) RETURNING text");
+            "INSERT INTO note VALUES (1, strftime('%Y-%m-%d %H:%M:%f', 'now') || random()) RETURNING text"
+        );
         string second = transaction.Execute(
-            "INSERT INTO note VALUES (2, hex(randomblob(8)) || total_changes() || changes()) RETURNING text");
+            "INSERT INTO note VALUES (2, hex(randomblob(8)) || total_changes() || changes()) RETURNING text"
+        );
         Assert.Equal("1|2|2", transaction.Execute("SELECT changes(), total_changes(), last_insert_rowid()"));
         for (int i = 0; i < 5; i++)
         {
@@ -388,8 +412,12 @@ public sealed class TransactionTests
     public async Task The_transactions_time_must_be_close_to_the_logs(int secondsAgo, string expected)
     {
         await using TestDatabase database = await OpenAsync();
-        using TestTransaction transaction = await TestTransaction.BeginAsync(
-            database, head => head with { Time = head.Time.AddSeconds(-secondsAgo) });
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database, head =>
+            head with
+            {
+                Time = head.Time.AddSeconds(-secondsAgo),
+            }
+        );
         transaction.Execute("INSERT INTO note VALUES (1, 'x')");
         string answer = await transaction.CommitAsync();
         Assert.StartsWith(expected, answer, StringComparison.Ordinal);
@@ -446,7 +474,8 @@ public sealed class TransactionTests
 
         Assert.Equal(
             together.Select(static answer => Convert.ToHexString(answer.Span)),
-            apart.Select(static answer => Convert.ToHexString(answer.Span)));
+            apart.Select(static answer => Convert.ToHexString(answer.Span))
+        );
         Assert.Null(SqlWire.DecodeAnswer(together[1]).Refusal);
         Assert.Equal(ResultCode.BusySnapshot, SqlWire.DecodeAnswer(together[2]).Refusal!.Code);
         Assert.Equal(await database.DigestAsync(), await other.DigestAsync());
@@ -464,15 +493,21 @@ public sealed class TransactionTests
             Assert.StartsWith(
                 "1: Expected",
                 await TestTransaction.CommitAsync(database, command[..length]),
-                StringComparison.Ordinal);
+                StringComparison.Ordinal
+            );
         }
 
-        await using TestDatabase old = await TestDatabase.OpenAsync(
-            static options => options with { Rules = SqlRules.First });
+        await using TestDatabase old = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = SqlRules.First,
+            }
+        );
         Assert.StartsWith(
             "1: Expected a command of a kind from 1 to 11",
             await TestTransaction.CommitAsync(old, command),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
@@ -489,7 +524,8 @@ public sealed class TransactionTests
         Assert.Contains(
             "its COMMIT",
             await TestTransaction.CommitAsync(database, transaction.Run.Command()),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Null((await database.ExecuteAsync("INSERT INTO note VALUES (1, 'goes on')")).FirstFailure);
     }
 

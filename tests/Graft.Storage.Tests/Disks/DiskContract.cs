@@ -122,7 +122,9 @@ public abstract class DiskContract
         byte[] whole = [.. Enumerable.Range(0, count * length).Select(i => (byte)(i * 7 % 251))];
         ReadOnlyMemory<byte>[] pieces =
         [
-            .. Enumerable.Range(0, count).SelectMany(i => new[] { ReadOnlyMemory<byte>.Empty, whole.AsMemory(i * length, length) }),
+            .. Enumerable
+                .Range(0, count)
+                .SelectMany(i => new[] { ReadOnlyMemory<byte>.Empty, whole.AsMemory(i * length, length) }),
         ];
         using IDiskFile plain = Disk.Open("plain", DiskAccess.Create);
         using IDiskFile vectored = Disk.Open("vectored", DiskAccess.Create);
@@ -180,7 +182,10 @@ public abstract class DiskContract
         const int Size = 512;
         using IDiskFile file = Disk.Open("a", DiskAccess.Create);
         int written = 0;
-        Task[] readers = [.. Enumerable.Range(0, 3).Select(_ => Task.Run(Check, TestContext.Current.CancellationToken))];
+        Task[] readers =
+        [
+            .. Enumerable.Range(0, 3).Select(_ => Task.Run(Check, TestContext.Current.CancellationToken)),
+        ];
 
         byte[] block = new byte[Size];
         for (int i = 0; i < 200; i++)
@@ -204,8 +209,7 @@ public abstract class DiskContract
                     Fill(file, found, (long)(seen - 1) * Size);
                     Assert.All(found, value => Assert.Equal((byte)(seen - 1), value));
                 }
-            }
-            while (seen < 200);
+            } while (seen < 200);
         }
     }
 
@@ -343,7 +347,9 @@ public abstract class DiskContract
     {
         using IDisposable held = Disk.Lock("LOCK", "process 4711 on host x since noon");
 
-        DiskException refused = AssertFails(DiskError.Locked, "LOCK", () => Disk.Lock("LOCK", "process 4712").Dispose());
+        DiskException refused = AssertFails(DiskError.Locked, "LOCK", () =>
+            Disk.Lock("LOCK", "process 4712").Dispose()
+        );
 
         Assert.Contains("process 4711 on host x since noon", refused.Message, StringComparison.Ordinal);
         Assert.Equal("process 4711 on host x since noon", Get("LOCK"));

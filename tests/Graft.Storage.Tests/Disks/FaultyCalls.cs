@@ -87,7 +87,8 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
     public SystemResult Flush(SafeFileHandle handle) =>
         Fault(nameof(Flush)) ?? (FlushesAreSwallowed ? default : _calls.Flush(handle));
 
-    public SystemResult FlushDirectory(SafeFileHandle handle) => Fault(nameof(FlushDirectory)) ?? _calls.FlushDirectory(handle);
+    public SystemResult FlushDirectory(SafeFileHandle handle) =>
+        Fault(nameof(FlushDirectory)) ?? _calls.FlushDirectory(handle);
 
     public SystemResult SetLength(SafeFileHandle handle, long length) =>
         Fault(nameof(SetLength)) ?? _calls.SetLength(handle, length);
@@ -98,7 +99,8 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
 
     public SystemResult Unlock(SafeFileHandle handle) => _calls.Unlock(handle);
 
-    public SystemResult OpenUnflushable(string file, out SafeFileHandle handle) => _calls.OpenUnflushable(file, out handle);
+    public SystemResult OpenUnflushable(string file, out SafeFileHandle handle) =>
+        _calls.OpenUnflushable(file, out handle);
 
     public SystemResult Exists(string path) => Fault(nameof(Exists)) ?? _calls.Exists(path);
 

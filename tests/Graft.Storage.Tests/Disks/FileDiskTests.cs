@@ -51,7 +51,19 @@ public sealed partial class FileDiskTests : IDisposable
 
         Assert.True(Directory.Exists(_directory["x/y/log"]));
         Assert.Equal(
-            ["Open", "FlushDirectory", "CreateDirectory", "Open", "FlushDirectory", "CreateDirectory", "Open", "FlushDirectory", "CreateDirectory"], _calls.Made);
+            [
+                "Open",
+                "FlushDirectory",
+                "CreateDirectory",
+                "Open",
+                "FlushDirectory",
+                "CreateDirectory",
+                "Open",
+                "FlushDirectory",
+                "CreateDirectory",
+            ],
+            _calls.Made
+        );
     }
 
     [Fact]
@@ -104,7 +116,10 @@ public sealed partial class FileDiskTests : IDisposable
         _disk.Open("d/a", DiskAccess.Create).Dispose();
 
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(_directory["d/a"]));
-        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(_directory["d"]));
+        Assert.Equal(
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
+            File.GetUnixFileMode(_directory["d"])
+        );
     }
 
     [Fact]
@@ -112,7 +127,9 @@ public sealed partial class FileDiskTests : IDisposable
     {
         using (_disk.Lock("LOCK", "the first"))
         {
-            DiskException refused = Assert.Throws<DiskException>(() => new FileDisk(_directory.Path).Lock("LOCK", "the second"));
+            DiskException refused = Assert.Throws<DiskException>(() =>
+                new FileDisk(_directory.Path).Lock("LOCK", "the second")
+            );
 
             Assert.Equal(DiskError.Locked, refused.Error);
             Assert.Equal("Could not lock LOCK: it is held by the first", refused.Message);
@@ -138,7 +155,8 @@ public sealed partial class FileDiskTests : IDisposable
         Assert.Equal(4, open.Length);
         Assert.All(open, handle =>
         {
-            string flags = File.ReadLines($"/proc/self/fdinfo/{handle.DangerousGetHandle()}").Single(line => line.StartsWith("flags:", StringComparison.Ordinal));
+            string flags = File.ReadLines($"/proc/self/fdinfo/{handle.DangerousGetHandle()}")
+                .Single(line => line.StartsWith("flags:", StringComparison.Ordinal));
             Assert.NotEqual(0, Convert.ToInt32(flags["flags:".Length..].Trim(), 8) & CloseOnExec);
         });
     }
@@ -173,7 +191,9 @@ public sealed partial class FileDiskTests : IDisposable
     [Fact]
     public void An_interrupted_call_is_made_again()
     {
-        foreach (string call in new[] { "Open", "Read", "Write", "Flush", "FlushDirectory", "SetLength", "Lock", "Exists" })
+        foreach (
+            string call in new[] { "Open", "Read", "Write", "Flush", "FlushDirectory", "SetLength", "Lock", "Exists" }
+        )
         {
             _calls.Fail(call, FaultyCalls.EINTR, FaultyCalls.EINTR);
         }
@@ -209,7 +229,10 @@ public sealed partial class FileDiskTests : IDisposable
         using IDiskFile file = _disk.Open("a", DiskAccess.Create);
 
         file.Write(whole, 0);
-        file.Write([whole.AsMemory(0, 7), default, whole.AsMemory(7, 1), whole.AsMemory(8, 92), whole.AsMemory(100)], 200);
+        file.Write(
+            [whole.AsMemory(0, 7), default, whole.AsMemory(7, 1), whole.AsMemory(8, 92), whole.AsMemory(100)],
+            200
+        );
 
         byte[] found = new byte[500];
         Assert.Equal(400, file.Read(found, 0));
@@ -322,7 +345,10 @@ public sealed partial class FileDiskTests : IDisposable
     {
         using IDiskFile file = new FileDisk(_directory.Path).Open("a", DiskAccess.Create);
         byte[] buffer = new byte[4096];
-        ReadOnlyMemory<byte>[] pieces = [.. Enumerable.Range(0, 50).Select(_ => (ReadOnlyMemory<byte>)buffer.AsMemory(0, 64))];
+        ReadOnlyMemory<byte>[] pieces =
+        [
+            .. Enumerable.Range(0, 50).Select(_ => (ReadOnlyMemory<byte>)buffer.AsMemory(0, 64)),
+        ];
         Use(file, buffer, pieces);
 
         // Take the minimum of several rounds, to exclude the runtime's one-time allocations for JIT recompilation.

@@ -26,7 +26,9 @@ internal static class Probe
 
         string calls = injection[..injection.IndexOf(':', StringComparison.Ordinal)];
         (int status, string[] lines, string errors) = await RunAsync(
-            "strace", ["-f", "-o", trace, "-e", $"trace={calls}", "-e", $"inject={injection}", .. Command, .. arguments]);
+            "strace",
+            ["-f", "-o", trace, "-e", $"trace={calls}", "-e", $"inject={injection}", .. Command, .. arguments]
+        );
         Assert.True(status == 0, errors);
         return lines;
     }
@@ -39,19 +41,27 @@ internal static class Probe
     /// <param name="script">The script, in which <c>"$@"</c> runs the probe.</param>
     internal static async Task<string[]> RunMountingAsync(string directory, string script)
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "Only root mounts file systems.");
+        Assert.SkipUnless(
+            OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess,
+            "Only root mounts file systems."
+        );
         string[] isolated = ["--mount", "--propagation", "private"];
         (int usable, _, string complaint) = await RunAsync("unshare", [.. isolated, "true"]);
         Assert.SkipUnless(usable == 0, $"There's no mount name space to be had here: {complaint}");
 
-        (int status, string[] lines, string errors) =
-            await RunAsync("unshare", [.. isolated, "sh", "-c", $"cd '{directory}'\n{script}", "sh", .. Command]);
+        (int status, string[] lines, string errors) = await RunAsync(
+            "unshare",
+            [.. isolated, "sh", "-c", $"cd '{directory}'\n{script}", "sh", .. Command]
+        );
         Assert.SkipWhen(status == 77, $"The file system could not be made: {errors}");
         Assert.True(status == 0, errors);
         return lines;
     }
 
-    private static async Task<(int Status, string[] Output, string Errors)> RunAsync(string program, params string[] arguments)
+    private static async Task<(int Status, string[] Output, string Errors)> RunAsync(
+        string program,
+        params string[] arguments
+    )
     {
         ProcessStartInfo start = new(program, arguments)
         {
@@ -70,7 +80,9 @@ internal static class Probe
         }
 
         using Process process = started ?? throw new InvalidOperationException($"{program} was not started.");
-        using CancellationTokenSource patience = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+        using CancellationTokenSource patience = CancellationTokenSource.CreateLinkedTokenSource(
+            TestContext.Current.CancellationToken
+        );
         patience.CancelAfter(Patience);
         try
         {

@@ -16,7 +16,13 @@ public sealed class RealFaultTests : IDisposable
     [InlineData("ENOSPC", 28)]
     public async Task Nothing_is_acknowledged_after_a_flush_that_failed(string error, int number)
     {
-        string[] lines = await TracedAsync($"fdatasync,fsync:error={error}:when=3", "append", _directory.Path, "5", "100");
+        string[] lines = await TracedAsync(
+            $"fdatasync,fsync:error={error}:when=3",
+            "append",
+            _directory.Path,
+            "5",
+            "100"
+        );
 
         Assert.Equal(5, lines.Length);
         Assert.Equal(["acknowledged 1", "acknowledged 2"], lines[..2]);
@@ -52,7 +58,8 @@ public sealed class RealFaultTests : IDisposable
                 "flush again: succeeded",
                 "write again: succeeded",
             ],
-            lines);
+            lines
+        );
     }
 
     [Theory]
@@ -84,7 +91,8 @@ public sealed class RealFaultTests : IDisposable
             """
             mkdir full && mount -t tmpfs -o size=1m tmpfs full || exit 77
             exec "$@" fill full
-            """);
+            """
+        );
 
         Assert.Equal(
             [
@@ -92,7 +100,8 @@ public sealed class RealFaultTests : IDisposable
                 "write after space was freed: succeeded",
                 "flush after space was freed: succeeded",
             ],
-            lines);
+            lines
+        );
     }
 
     // The file system has 64 MB, backed by only 8 MB of memory. Writes to the page cache succeed, and only the fsync
@@ -102,7 +111,10 @@ public sealed class RealFaultTests : IDisposable
     [InlineData("-O has_journal")]
     public async Task A_device_that_loses_writes_fails_the_flush(string format)
     {
-        string[] lines = await Probe.RunMountingAsync(_directory.Path, $"""{OvercommittedDevice(format)} exec "$@" append device 4000 4096""");
+        string[] lines = await Probe.RunMountingAsync(
+            _directory.Path,
+            $"""{OvercommittedDevice(format)} exec "$@" append device 4000 4096"""
+        );
 
         AssertFlushFailed(lines);
     }
@@ -123,7 +135,8 @@ public sealed class RealFaultTests : IDisposable
                 "$@" append device 4000 4096 && umount device && mount -o remount,size=64m backing || exit 1
                 mount -o loop backing/image device || exit 1
                 exec "$@" count device 4096
-                """);
+                """
+            );
 
             int acknowledged = AssertFlushFailed(lines[..^1]);
             if (lines[^1].StartsWith("found ", StringComparison.Ordinal))
@@ -138,11 +151,11 @@ public sealed class RealFaultTests : IDisposable
 
     private static string OvercommittedDevice(string format) =>
         $"""
-        mkdir backing device && mount -t tmpfs -o size=8m tmpfs backing || exit 77
-        truncate -s 64m backing/image && mkfs.ext4 -q -F -m 0 -b 4096 {format} backing/image || exit 77
-        mount -o loop backing/image device || exit 77
+            mkdir backing device && mount -t tmpfs -o size=8m tmpfs backing || exit 77
+            truncate -s 64m backing/image && mkfs.ext4 -q -F -m 0 -b 4096 {format} backing/image || exit 77
+            mount -o loop backing/image device || exit 77
 
-        """;
+            """;
 
     private static int AssertFlushFailed(string[] lines)
     {
@@ -158,5 +171,6 @@ public sealed class RealFaultTests : IDisposable
     private Task<string[]> TracedAsync(string injection, params string[] arguments) =>
         Probe.RunTracedAsync(_directory["trace"], injection, arguments);
 
-    private int Calls(string call) => File.ReadLines(_directory["trace"]).Count(line => line.Contains($" {call}", StringComparison.Ordinal));
+    private int Calls(string call) =>
+        File.ReadLines(_directory["trace"]).Count(line => line.Contains($" {call}", StringComparison.Ordinal));
 }

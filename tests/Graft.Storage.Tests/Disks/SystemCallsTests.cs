@@ -49,7 +49,8 @@ public sealed class SystemCallsTests
     [InlineData(33, DiskError.Locked)] // ERROR_LOCK_VIOLATION
     [InlineData(4, DiskError.Failed)] // ERROR_TOO_MANY_OPEN_FILES, and not EINTR
     [InlineData(1117, DiskError.Failed)] // ERROR_IO_DEVICE
-    public void Windows_errors_map_to(int error, DiskError meaning) => Assert.Equal(meaning, new WindowsCalls().Classify(error));
+    public void Windows_errors_map_to(int error, DiskError meaning) =>
+        Assert.Equal(meaning, new WindowsCalls().Classify(error));
 
     [Fact]
     public void Only_Unix_calls_are_interrupted()

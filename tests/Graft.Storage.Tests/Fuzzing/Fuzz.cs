@@ -16,8 +16,31 @@ internal static class Fuzz
 
     internal static readonly ulong[] Hostile =
     [
-        0, 1, 2, 63, 64, 255, 256, 2047, 2048, 65_535, 65_536, 1UL << 31, (1UL << 32) - 1, 1UL << 32, (1UL << 32) + 1, 1UL << 48, 1UL << 60,
-        (1UL << 62) - 2, (1UL << 62) - 1, 1UL << 62, (1UL << 62) + 1, (1UL << 63) - 1, 1UL << 63, ulong.MaxValue - 1, ulong.MaxValue,
+        0,
+        1,
+        2,
+        63,
+        64,
+        255,
+        256,
+        2047,
+        2048,
+        65_535,
+        65_536,
+        1UL << 31,
+        (1UL << 32) - 1,
+        1UL << 32,
+        (1UL << 32) + 1,
+        1UL << 48,
+        1UL << 60,
+        (1UL << 62) - 2,
+        (1UL << 62) - 1,
+        1UL << 62,
+        (1UL << 62) + 1,
+        (1UL << 63) - 1,
+        1UL << 63,
+        ulong.MaxValue - 1,
+        ulong.MaxValue,
     ];
 
     /// <param name="budget">The budget in bytes, unless overridden by GRAFT_FUZZ_BYTES.</param>
@@ -38,17 +61,22 @@ internal static class Fuzz
             }
             catch (Exception exception)
             {
-                throw new InvalidOperationException($"seed {seed}: {exception.GetType().Name}: {exception.Message}", exception);
+                throw new InvalidOperationException(
+                    $"seed {seed}: {exception.GetType().Name}: {exception.Message}",
+                    exception
+                );
             }
 
             long allocated = GC.GetAllocatedBytesForCurrentThread() - allocatedBefore;
             TimeSpan took = Environment.CpuUsage.TotalTime - begun;
             Assert.True(took < TimeMax, $"seed {seed}: took {took} of the processor");
-            Assert.True(allocated < (16 << 20) + (size * allocationPerByte), $"seed {seed}: {allocated} bytes allocated for {size}");
+            Assert.True(
+                allocated < (16 << 20) + (size * allocationPerByte),
+                $"seed {seed}: {allocated} bytes allocated for {size}"
+            );
             left -= size;
             seed++;
-        }
-        while (left > 0);
+        } while (left > 0);
     }
 
     internal static ulong Pick(SeededRandom random) =>
@@ -96,5 +124,12 @@ internal static class Fuzz
     }
 
     private static ulong? Number(string name) =>
-        ulong.TryParse(Environment.GetEnvironmentVariable(name), NumberStyles.None, CultureInfo.InvariantCulture, out ulong value) ? value : null;
+        ulong.TryParse(
+            Environment.GetEnvironmentVariable(name),
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out ulong value
+        )
+            ? value
+            : null;
 }

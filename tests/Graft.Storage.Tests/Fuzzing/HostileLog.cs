@@ -8,7 +8,9 @@ namespace Graft.Storage.Tests.Fuzzing;
 /// <summary>The files of a log, which can be modified arbitrarily while keeping their checksums valid.</summary>
 internal sealed class HostileLog
 {
-    private static readonly Lazy<SortedDictionary<string, byte[]>[]> Bases = new(() => [.. Enumerable.Range(0, 6).Select(Grow)]);
+    private static readonly Lazy<SortedDictionary<string, byte[]>[]> Bases = new(() =>
+        [.. Enumerable.Range(0, 6).Select(Grow)]
+    );
 
     private HostileLog(SortedDictionary<string, byte[]> files) => Files = files;
 
@@ -17,8 +19,14 @@ internal sealed class HostileLog
     internal long Size => Files.Values.Sum(file => (long)file.Length);
 
     internal static HostileLog Copy(int number) =>
-        new(new SortedDictionary<string, byte[]>(
-            Bases.Value[number % Bases.Value.Length].ToDictionary(file => file.Key, file => (byte[])file.Value.Clone()), StringComparer.Ordinal));
+        new(
+            new SortedDictionary<string, byte[]>(
+                Bases
+                    .Value[number % Bases.Value.Length]
+                    .ToDictionary(file => file.Key, file => (byte[])file.Value.Clone()),
+                StringComparer.Ordinal
+            )
+        );
 
     internal static HostileLog Of(MemoryDisk disk) => new(Read(disk));
 
@@ -38,7 +46,9 @@ internal sealed class HostileLog
     internal static SortedDictionary<string, byte[]> Read(MemoryDisk disk)
     {
         var files = new SortedDictionary<string, byte[]>(StringComparer.Ordinal);
-        foreach (string path in (string[])[.. disk.ListFiles(""), .. disk.ListFiles("log").Select(name => $"log/{name}")])
+        foreach (
+            string path in (string[])[.. disk.ListFiles(""), .. disk.ListFiles("log").Select(name => $"log/{name}")]
+        )
         {
             using IDiskFile file = disk.Open(path, DiskAccess.Read);
             byte[] bytes = new byte[file.Length];
@@ -61,10 +71,13 @@ internal sealed class HostileLog
     internal static List<int> Records(byte[] segment)
     {
         var places = new List<int>();
-        for (int at = SegmentHeader.Size; at + RecordHeader.Size <= segment.Length;)
+        for (int at = SegmentHeader.Size; at + RecordHeader.Size <= segment.Length; )
         {
             RecordHeader header = RecordHeader.Read(segment.AsSpan(at));
-            if (header.Check != RecordHeader.CheckOf(segment.AsSpan(at), Options.Salt) || at + header.Extent > segment.Length)
+            if (
+                header.Check != RecordHeader.CheckOf(segment.AsSpan(at), Options.Salt)
+                || at + header.Extent > segment.Length
+            )
             {
                 at += 8;
                 continue;
@@ -127,7 +140,10 @@ internal sealed class HostileLog
         switch (random.Next(0, 9))
         {
             case 0:
-                BinaryPrimitives.WriteUInt32LittleEndian(segment.AsSpan(at + 48), (uint)(Fuzz.Pick(random) & uint.MaxValue));
+                BinaryPrimitives.WriteUInt32LittleEndian(
+                    segment.AsSpan(at + 48),
+                    (uint)(Fuzz.Pick(random) & uint.MaxValue)
+                );
                 break;
             case 1:
                 segment[at + 60] = (byte)random.Next(0, 11);
@@ -136,7 +152,13 @@ internal sealed class HostileLog
                 segment[at + 61] = (byte)random.Next(0, 15);
                 break;
             case 3 or 4 or 5 when header.Length >= 8:
-                at = header.Kind != RecordKind.End ? places.LastOrDefault(place => RecordHeader.Read(segment.AsSpan(place)).Kind == RecordKind.End, at) : at;
+                at =
+                    header.Kind != RecordKind.End
+                        ? places.LastOrDefault(
+                            place => RecordHeader.Read(segment.AsSpan(place)).Kind == RecordKind.End,
+                            at
+                        )
+                        : at;
                 int words = (int)RecordHeader.Read(segment.AsSpan(at)).Length / 8;
                 Put(segment, at + RecordHeader.Size + (8 * random.Next(0, Math.Max(words - 1, 0))), Fuzz.Pick(random));
                 break;
@@ -182,10 +204,17 @@ internal sealed class HostileLog
     private static void SealOne(byte[] segment, int at)
     {
         RecordHeader header = RecordHeader.Read(segment.AsSpan(at));
-        if (at + RecordHeader.Size + (long)header.Length <= segment.Length && (header.Flags & RecordFlags.HeadersOnly) == 0)
+        if (
+            at + RecordHeader.Size + (long)header.Length <= segment.Length
+            && (header.Flags & RecordFlags.HeadersOnly) == 0
+        )
         {
             header.BodyChecksum = EntryChecksum.Of(
-                header.Index, header.Term, (byte)header.Kind, segment.AsSpan(at + RecordHeader.Size, (int)header.Length));
+                header.Index,
+                header.Term,
+                (byte)header.Kind,
+                segment.AsSpan(at + RecordHeader.Size, (int)header.Length)
+            );
         }
 
         header.Write(segment.AsSpan(at), Options.Salt);

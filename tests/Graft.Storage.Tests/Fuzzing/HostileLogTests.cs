@@ -72,7 +72,9 @@ public sealed class HostileLogTests
     {
         HostileLog log = HostileLog.Copy(0);
         byte[] segment = log.Files["log/0000000000000001.log"];
-        int at = HostileLog.Records(segment).First(place => RecordHeader.Read(segment.AsSpan(place)).Kind == RecordKind.End);
+        int at = HostileLog
+            .Records(segment)
+            .First(place => RecordHeader.Read(segment.AsSpan(place)).Kind == RecordKind.End);
         BinaryPrimitives.WriteUInt64LittleEndian(segment.AsSpan(at + RecordHeader.Size + 56), ulong.MaxValue);
         HostileLog.Seal(segment, at, isChained: true);
 
@@ -91,7 +93,9 @@ public sealed class HostileLogTests
         grown.Dispose();
         HostileLog log = HostileLog.Of(disk);
         byte[] segment = log.Files["log/0000000000000001.log"];
-        int at = HostileLog.Records(segment).First(place => RecordHeader.Read(segment.AsSpan(place)).Kind == RecordKind.Start);
+        int at = HostileLog
+            .Records(segment)
+            .First(place => RecordHeader.Read(segment.AsSpan(place)).Kind == RecordKind.Start);
         BinaryPrimitives.WriteUInt64LittleEndian(segment.AsSpan(at + 32), 2048);
         HostileLog.Seal(segment, at, isChained: true);
 
@@ -115,7 +119,10 @@ public sealed class HostileLogTests
 
         using WriteAheadLog open = Open(log.ToDisk());
 
-        Assert.Equal(expected.Recovery.Groups.Select(group => group.Last), open.Recovery.Groups.Select(group => group.Last));
+        Assert.Equal(
+            expected.Recovery.Groups.Select(group => group.Last),
+            open.Recovery.Groups.Select(group => group.Last)
+        );
         open.Append(G, 1, open.LastOf(G).Index.Value + 1, open.LastOf(G).Index.Value + 1);
     }
 
@@ -158,7 +165,14 @@ public sealed class HostileLogTests
         StorageRefusedException refused = Assert.Throws<StorageRefusedException>(() => Open(disk));
 
         Assert.Contains("Choose larger segments", refused.Message, StringComparison.Ordinal);
-        using WriteAheadLog again = WriteAheadLog.Open(disk, Options with { SegmentBytes = 1 << 20, CacheBytes = 1 << 20 });
+        using WriteAheadLog again = WriteAheadLog.Open(
+            disk,
+            Options with
+            {
+                SegmentBytes = 1 << 20,
+                CacheBytes = 1 << 20,
+            }
+        );
         Assert.Equal(EntryId.Of(1, 1), again.LastOf(G));
     }
 }

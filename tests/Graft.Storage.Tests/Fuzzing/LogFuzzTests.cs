@@ -11,39 +11,40 @@ public sealed class LogFuzzTests
 {
     [Fact]
     public void Corrupt_logs_are_opened_or_rejected() => Fuzz.Run(24 << 20, allocationPerByte: 64, random =>
-    {
-        HostileLog log = HostileLog.Copy(random.Next(0, 5));
-        for (int i = random.Next(1, 3); i > 0; i--)
         {
-            string path = log.Pick(random);
-            log.Files[path] = Fuzz.Spoil(random, log.Files[path], log.Files[log.Pick(random)]);
-        }
+            HostileLog log = HostileLog.Copy(random.Next(0, 5));
+            for (int i = random.Next(1, 3); i > 0; i--)
+            {
+                string path = log.Pick(random);
+                log.Files[path] = Fuzz.Spoil(random, log.Files[path], log.Files[log.Pick(random)]);
+            }
 
-        return Feed(log);
-    });
+            return Feed(log);
+        });
 
     [Fact]
-    public void Forged_logs_with_right_checksums_are_opened_or_refused() => Fuzz.Run(48 << 20, allocationPerByte: 64, random =>
-    {
-        HostileLog log = HostileLog.Copy(random.Next(0, 5));
-        for (int i = random.Next(1, 4); i > 0; i--)
+    public void Forged_logs_with_right_checksums_are_opened_or_refused() =>
+        Fuzz.Run(48 << 20, allocationPerByte: 64, random =>
         {
-            switch (random.Next(0, 9))
+            HostileLog log = HostileLog.Copy(random.Next(0, 5));
+            for (int i = random.Next(1, 4); i > 0; i--)
             {
-                case 0:
-                    log.Shuffle(random);
-                    break;
-                case 1:
-                    Rename(log, random);
-                    break;
-                default:
-                    log.Forge(random);
-                    break;
+                switch (random.Next(0, 9))
+                {
+                    case 0:
+                        log.Shuffle(random);
+                        break;
+                    case 1:
+                        Rename(log, random);
+                        break;
+                    default:
+                        log.Forge(random);
+                        break;
+                }
             }
-        }
 
-        return Feed(log);
-    });
+            return Feed(log);
+        });
 
     private static void Rename(HostileLog log, SeededRandom random)
     {
@@ -93,12 +94,22 @@ public sealed class LogFuzzTests
         {
             Assert.Equal(group.Last, log.LastOf(group.Id));
             _ = new RaftCore(
-                new RaftOptions { Cluster = Options.Cluster, Node = Options.Node, Incarnation = log.Incarnation, Seed = 1 },
+                new RaftOptions
+                {
+                    Cluster = Options.Cluster,
+                    Node = Options.Node,
+                    Incarnation = log.Incarnation,
+                    Seed = 1,
+                },
                 GroupRestore.Of(group.Id, group, snapshot: null).State,
-                new Instant(1_000_000_000));
+                new Instant(1_000_000_000)
+            );
             if (group.Last.Index > group.Start.At.Index)
             {
-                Assert.Equal(LogReadOutcome.Read, log.Read(group.Id, group.Start.At.Index.Next, group.Last.Index, buffer));
+                Assert.Equal(
+                    LogReadOutcome.Read,
+                    log.Read(group.Id, group.Start.At.Index.Next, group.Last.Index, buffer)
+                );
                 Assert.Equal(LogReadOutcome.Read, log.Read(group.Id, group.Last.Index, group.Last.Index, buffer));
                 Assert.Equal(group.Last, Assert.Single(buffer.Entries).Id);
             }

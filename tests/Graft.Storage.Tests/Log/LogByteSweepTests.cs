@@ -21,8 +21,14 @@ public sealed class LogByteSweepTests
     // The default tier flips every fifth of the chosen bytes, which still hits every 8-byte field.
     private static readonly int Stride = TestTier.Size(quick: 5, all: 1);
 
-    private static readonly int BitsPerByte =
-        int.TryParse(Environment.GetEnvironmentVariable("GRAFT_SWEEP_BITS"), NumberStyles.None, CultureInfo.InvariantCulture, out int bits) ? Math.Clamp(bits, 1, 8) : 1;
+    private static readonly int BitsPerByte = int.TryParse(
+        Environment.GetEnvironmentVariable("GRAFT_SWEEP_BITS"),
+        NumberStyles.None,
+        CultureInfo.InvariantCulture,
+        out int bits
+    )
+        ? Math.Clamp(bits, 1, 8)
+        : 1;
 
     /// <summary>No acknowledged data is silently corrupted or lost, because a mark follows the last batch.</summary>
     [Fact]
@@ -71,7 +77,10 @@ public sealed class LogByteSweepTests
         string path = Segments(driver.Disk)[^1];
         byte[] written = driver.Disk.ReadVisible(path).AsSpan((int)batch.Offset, (int)batch.Bytes).ToArray();
         byte[] old = before.ReadVisible(path)[(int)batch.Offset..];
-        Assert.True(old.AsSpan(0, written.Length).ContainsAnyExcept((byte)0), "the segment should have been used before");
+        Assert.True(
+            old.AsSpan(0, written.Length).ContainsAnyExcept((byte)0),
+            "the segment should have been used before"
+        );
         if (!isRecycled)
         {
             old.AsSpan().Clear();
@@ -100,9 +109,14 @@ public sealed class LogByteSweepTests
                 // Over a zeroed area, the write is complete even without its trailing zeros.
                 bool isWhole = mixed.AsSpan(0, written.Length).SequenceEqual(written);
                 Assert.Equal(isWhole ? driver.Of(G).Last : EntryId.Of(3, 4), judge.Log!.LastOf(G));
-                bool isSaid = judge.Log.Recovery.Notes.Any(note => note.Contains("cut short by a crash", StringComparison.Ordinal));
+                bool isSaid = judge.Log.Recovery.Notes.Any(note =>
+                    note.Contains("cut short by a crash", StringComparison.Ordinal)
+                );
                 Assert.False(isWhole && isSaid);
-                Assert.True(isWhole || isSaid || !isFront || cut < RecordHeader.Size, $"a torn end after {cut} bytes isn't said");
+                Assert.True(
+                    isWhole || isSaid || !isFront || cut < RecordHeader.Size,
+                    $"a torn end after {cut} bytes isn't said"
+                );
                 torn += isSaid ? 1 : 0;
             }
         }
@@ -147,7 +161,11 @@ public sealed class LogByteSweepTests
     private static string[] Segments(SimulatedDisk disk) =>
         [.. disk.VisibleFiles.Where(path => path.EndsWith(".log", StringComparison.Ordinal))];
 
-    private static (int Flips, int Harmless, int Losses) FlipAll(LogDriver driver, bool isMarked, Func<string, bool> isMeant)
+    private static (int Flips, int Harmless, int Losses) FlipAll(
+        LogDriver driver,
+        bool isMarked,
+        Func<string, bool> isMeant
+    )
     {
         (int flips, int harmless, int losses) = (0, 0, 0);
         foreach (string path in driver.Disk.DurableFiles.Where(path => path != "lock" && isMeant(path)))
@@ -197,11 +215,17 @@ public sealed class LogByteSweepTests
             }
             else if (found.Lost is null)
             {
-                Assert.True(LogCompare.Differ(state, found) is null, $"{where}: g{id} {LogCompare.Differ(state, found)}");
+                Assert.True(
+                    LogCompare.Differ(state, found) is null,
+                    $"{where}: g{id} {LogCompare.Differ(state, found)}"
+                );
             }
             else
             {
-                Assert.True(found.Lost.HighestAcknowledged is not { } highest || highest.IsAtLeastAsUpToDateAs(state.Last), $"{where}: g{id} may have acknowledged up to {found.Lost}, and it did up to {state.Last}");
+                Assert.True(
+                    found.Lost.HighestAcknowledged is not { } highest || highest.IsAtLeastAsUpToDateAs(state.Last),
+                    $"{where}: g{id} may have acknowledged up to {found.Lost}, and it did up to {state.Last}"
+                );
             }
         }
     }
@@ -212,7 +236,8 @@ public sealed class LogByteSweepTests
         {
             judge.Open();
         }
-        catch (Exception failure) when (failure is InvariantViolationException or StorageFailedException or StorageRefusedException)
+        catch (Exception failure)
+            when (failure is InvariantViolationException or StorageFailedException or StorageRefusedException)
         {
             Assert.Fail($"{where}: {failure.Message}");
         }
@@ -222,7 +247,7 @@ public sealed class LogByteSweepTests
     private static IEnumerable<int> Places(byte[] bytes)
     {
         bool[] isSparse = new bool[bytes.Length];
-        for (int at = 0; at < bytes.Length;)
+        for (int at = 0; at < bytes.Length; )
         {
             int zeros = bytes.AsSpan(at).IndexOfAnyExcept((byte)0);
             int end = zeros < 0 ? bytes.Length : at + zeros;

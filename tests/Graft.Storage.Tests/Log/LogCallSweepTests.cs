@@ -41,12 +41,11 @@ public sealed class LogCallSweepTests
 
     /// <summary>Injects EIO. The failed operation may have taken effect fully, partly or not at all.</summary>
     [Fact]
-    public void Any_call_may_fail() => ForEachFault(
-        null,
-        DiskFault.Fail,
-        (line, failure) =>
+    public void Any_call_may_fail() => ForEachFault(null, DiskFault.Fail, (line, failure) =>
         {
-            bool isChange = line.StartsWith("write", StringComparison.Ordinal) || line.StartsWith("flush", StringComparison.Ordinal);
+            bool isChange =
+                line.StartsWith("write", StringComparison.Ordinal)
+                || line.StartsWith("flush", StringComparison.Ordinal);
             Assert.True(!isChange || failure is not null, $"{line}, and the log goes on");
         });
 
@@ -72,13 +71,14 @@ public sealed class LogCallSweepTests
     [InlineData(DiskCall.Lock)]
     [InlineData(DiskCall.Write)]
     [InlineData(DiskCall.SetLength)]
-    public void Any_call_may_find_no_space(DiskCall call) => ForEachFault(
-        call,
-        DiskFault.NoSpace,
-        (line, failure) =>
+    public void Any_call_may_find_no_space(DiskCall call) => ForEachFault(call, DiskFault.NoSpace, (line, failure) =>
         {
-            bool isForSegment = line.Contains("log/spare-", StringComparison.Ordinal)
-                && (line.StartsWith("create", StringComparison.Ordinal) || line.Contains($" {Options.SegmentBytes} B", StringComparison.Ordinal));
+            bool isForSegment =
+                line.Contains("log/spare-", StringComparison.Ordinal)
+                && (
+                    line.StartsWith("create", StringComparison.Ordinal)
+                    || line.Contains($" {Options.SegmentBytes} B", StringComparison.Ordinal)
+                );
             bool isOfBatch = line.StartsWith("write log", StringComparison.Ordinal) && !isForSegment;
             Assert.True(!isForSegment || failure is null, $"{line}, and the log is over: {failure}");
             Assert.True(!isOfBatch || failure is not null, $"{line}, and the log goes on");
@@ -86,7 +86,9 @@ public sealed class LogCallSweepTests
 
     [Fact]
     public void Any_read_may_be_short() =>
-        ForEachFault(DiskCall.Read, DiskFault.ShortRead, (line, failure) => Assert.True(failure is null, $"{line}: {failure}"));
+        ForEachFault(DiskCall.Read, DiskFault.ShortRead, (line, failure) =>
+            Assert.True(failure is null, $"{line}: {failure}")
+        );
 
     private static long ForEachDeath(JournalOrder journal, Action<LogDriver, string> judge)
     {
@@ -152,13 +154,22 @@ public sealed class LogCallSweepTests
             {
                 // A failed log stays failed, even if the disk recovers.
                 Assert.NotNull(log.Failure);
-                Assert.Throws<StorageFailedException>(() => log.Stage(LogScript.Fill(G, write => write.HardState = default(HardState))));
+                Assert.Throws<StorageFailedException>(() =>
+                    log.Stage(LogScript.Fill(G, write => write.HardState = default(HardState)))
+                );
                 Assert.Throws<StorageFailedException>(() => log.Flush());
             }
 
             driver.Abandon();
-            foreach (Action<SimulatedDisk> crash in (Action<SimulatedDisk>[])[
-                after => after.Kill(), after => after.Crash(CrashMode.LoseAll), after => after.Crash(CrashMode.KeepAll), after => after.Crash(CrashMode.Random)])
+            foreach (
+                Action<SimulatedDisk> crash in (Action<SimulatedDisk>[])
+                    [
+                        after => after.Kill(),
+                        after => after.Crash(CrashMode.LoseAll),
+                        after => after.Crash(CrashMode.KeepAll),
+                        after => after.Crash(CrashMode.Random),
+                    ]
+            )
             {
                 JudgeAfter(driver, crash, line);
             }
@@ -166,7 +177,10 @@ public sealed class LogCallSweepTests
     }
 
     private static LogDriver Begin(JournalOrder journal) =>
-        new(new SimulatedDisk(new SeededRandom(5), new SimulatedDiskOptions { Journal = journal, TraceLines = 10_000 }), Options);
+        new(
+            new SimulatedDisk(new SeededRandom(5), new SimulatedDiskOptions { Journal = journal, TraceLines = 10_000 }),
+            Options
+        );
 
     // The recovered state must be correct, survive another power loss that drops everything not fsynced, and accept new
     // writes.
@@ -186,7 +200,9 @@ public sealed class LogCallSweepTests
         }
         catch (InvariantViolationException violation)
         {
-            Assert.Fail($"{at}; {after.TraceLines.FirstOrDefault(line => line.StartsWith("power loss", StringComparison.Ordinal))}: {violation.Message}");
+            Assert.Fail(
+                $"{at}; {after.TraceLines.FirstOrDefault(line => line.StartsWith("power loss", StringComparison.Ordinal))}: {violation.Message}"
+            );
         }
     }
 }

@@ -52,7 +52,10 @@ public abstract class LogContract
         Assert.Equal(20, again.Recovery.Groups.Length);
         Assert.All(again.Recovery.Groups, group =>
         {
-            Assert.Equal(new HardState(new Term(group.Id.Value), new NodeId(group.Id.Value % 3), LogIndex.Zero), group.HardState);
+            Assert.Equal(
+                new HardState(new Term(group.Id.Value), new NodeId(group.Id.Value % 3), LogIndex.Zero),
+                group.HardState
+            );
             Assert.Equal(EntryId.Of(group.Id.Value, 1), group.Last);
         });
     }
@@ -142,7 +145,11 @@ public abstract class LogContract
         write.Begin(G);
         write.Add(entry);
 
-        Assert.Contains("born", Assert.Throws<ArgumentException>(() => log.Stage(write)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "born",
+            Assert.Throws<ArgumentException>(() => log.Stage(write)).Message,
+            StringComparison.Ordinal
+        );
         Assert.Equal(EntryId.Zero, log.LastOf(G));
     }
 
@@ -151,7 +158,11 @@ public abstract class LogContract
     {
         using WriteAheadLog log = WriteAheadLog.Open(Disk, Options with { Holder = "process 4711 on alpha" });
 
-        Assert.Contains("4711", Assert.Throws<StorageRefusedException>(() => Open(Disk)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "4711",
+            Assert.Throws<StorageRefusedException>(() => Open(Disk)).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

@@ -63,7 +63,12 @@ public sealed class LogDamageTests
         // The next start crashes before its first batch, in a third segment, is fsynced.
         disk.Crash(CrashMode.LoseAll);
         SimulatedDisk crashed = disk;
-        for (int nth = 1; Segments(disk) < 3 || !LogTools.Dump(disk).Any(record => record.Segment == Segment.NameOf(3) && record.Kind == "end"); nth++)
+        for (
+            int nth = 1;
+            Segments(disk) < 3
+                || !LogTools.Dump(disk).Any(record => record.Segment == Segment.NameOf(3) && record.Kind == "end");
+            nth++
+        )
         {
             // Fork for each attempt, because a start never reuses the number of a segment that an earlier start began.
             disk = crashed.Fork();
@@ -72,9 +77,7 @@ public sealed class LogDamageTests
             {
                 Open(disk).Dispose();
             }
-            catch (ProcessDiedException)
-            {
-            }
+            catch (ProcessDiedException) { }
 
             disk.Kill();
         }
@@ -138,7 +141,8 @@ public sealed class LogDamageTests
 
     private static string PathOf(int segment) => $"log/{Segment.NameOf((ulong)segment)}";
 
-    private static int Segments(SimulatedDisk disk) => disk.VisibleFiles.Count(path => path.EndsWith(".log", StringComparison.Ordinal));
+    private static int Segments(SimulatedDisk disk) =>
+        disk.VisibleFiles.Count(path => path.EndsWith(".log", StringComparison.Ordinal));
 
     private static (string Path, int At) FirstOf(SimulatedDisk disk, string path, string kind) =>
         (path, (int)LogTools.Dump(disk).First(record => $"log/{record.Segment}" == path && record.Kind == kind).Offset);
@@ -179,7 +183,10 @@ public sealed class LogDamageTests
             using WriteAheadLog again = Open(fork);
             RecoveredGroup group = Assert.Single(again.Recovery.Groups);
             Assert.True(again.Recovery.IsDamaged, $"Silent after a start that died at call {nth}.");
-            Assert.True(group.Lost is not null || group.Last == last, $"{group.Last} of {last} after a start that died at call {nth}.");
+            Assert.True(
+                group.Lost is not null || group.Last == last,
+                $"{group.Last} of {last} after a start that died at call {nth}."
+            );
         }
     }
 
@@ -196,7 +203,11 @@ public sealed class LogDamageTests
         var disk = new SimulatedDisk(new SeededRandom(1));
         WriteAheadLog log = Open(disk);
         ulong index = 1;
-        for (log.WriteUnflushed(Entry(1, index, 4000)); Segments(disk) == 1; log.WriteUnflushed(Entry(1, ++index, 4000)))
+        for (
+            log.WriteUnflushed(Entry(1, index, 4000));
+            Segments(disk) == 1;
+            log.WriteUnflushed(Entry(1, ++index, 4000))
+        )
         {
             log.Flush();
         }
@@ -216,14 +227,15 @@ public sealed class LogDamageTests
                 Open(fork).Dispose();
                 isOver = true;
             }
-            catch (ProcessDiedException)
-            {
-            }
+            catch (ProcessDiedException) { }
 
             fork.Crash(crash);
             fork.DieAtCall(int.MaxValue);
             using WriteAheadLog again = Open(fork);
-            Assert.True(Assert.Single(again.Recovery.Groups).Lost is not null, $"Silent after a start that died at call {nth}.");
+            Assert.True(
+                Assert.Single(again.Recovery.Groups).Lost is not null,
+                $"Silent after a start that died at call {nth}."
+            );
         }
     }
 

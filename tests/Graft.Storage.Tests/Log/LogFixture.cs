@@ -8,14 +8,15 @@ internal static class LogFixture
 {
     internal static readonly GroupId G = new(7);
 
-    internal static LogOptions Options { get; } = new()
-    {
-        Cluster = new ClusterId(11),
-        Node = new NodeId(3),
-        Salt = 0x1234_5678_9ABC_DEF0,
-        SegmentBytes = 64 << 10,
-        CacheBytes = 64 << 10,
-    };
+    internal static LogOptions Options { get; } =
+        new()
+        {
+            Cluster = new ClusterId(11),
+            Node = new NodeId(3),
+            Salt = 0x1234_5678_9ABC_DEF0,
+            SegmentBytes = 64 << 10,
+            CacheBytes = 64 << 10,
+        };
 
     internal static WriteAheadLog Open(IDisk disk) => WriteAheadLog.Open(disk, Options);
 
@@ -52,7 +53,14 @@ internal static class LogFixture
         }
     }
 
-    internal static FlushToken Append(this WriteAheadLog log, GroupId group, ulong term, ulong first, ulong last, int size = 16)
+    internal static FlushToken Append(
+        this WriteAheadLog log,
+        GroupId group,
+        ulong term,
+        ulong first,
+        ulong last,
+        int size = 16
+    )
     {
         var write = new LogWrite();
         write.Begin(group);
@@ -83,9 +91,7 @@ internal static class LogFixture
     /// <summary>Runs maintenance until no work is left.</summary>
     internal static void MaintainAll(this WriteAheadLog log)
     {
-        while (log.Maintain())
-        {
-        }
+        while (log.Maintain()) { }
     }
 
     internal static LogWrite Truncation(GroupId group, ulong after)

@@ -45,9 +45,7 @@ internal static class LogScript
 
         driver.Open();
         Put(driver, G, write => write.Start = new LogStart(EntryId.Of(1, 9), new LogIndex(1), new byte[] { 1, 2, 3 }));
-        while (driver.Maintain())
-        {
-        }
+        while (driver.Maintain()) { }
 
         Put(driver, Other, write => write.IsRemoval = true);
         Put(driver, Other, write => write.Add(Entry(3, 1)));
@@ -82,7 +80,9 @@ internal static class LogScript
             write.Add(StoredEntry.Born(EntryId.Of(2, 2), EntryKind.NoOp, default));
             write.Add(Entry(2, 3) with { Payload = default, IsHeaderOnly = true });
         });
-        Put(driver, Third, write => write.Start = new LogStart(EntryId.Of(1, 5), new LogIndex(3), new byte[] { 1, 2, 3 }));
+        Put(driver, Third, write =>
+            write.Start = new LogStart(EntryId.Of(1, 5), new LogIndex(3), new byte[] { 1, 2, 3 })
+        );
         Put(driver, Third, write => write.Add(Entry(2, 6, 30)));
         FillSegment(driver);
 

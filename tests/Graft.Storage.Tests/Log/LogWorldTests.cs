@@ -24,10 +24,19 @@ public sealed class LogWorldTests
             { 22, "the start of a removed group stayed when it was founded again" },
             { 34, "an entry that was replaced later counted as stale for good" },
             { 99, "a group founded again in the first batch of a segment lost what that batch brought" },
-            { 335, "an entry that was moved in the first batch of a segment wasn't believed, because the row behind it says how far the log goes" },
+            {
+                335,
+                "an entry that was moved in the first batch of a segment wasn't believed, because the row behind it says how far the log goes"
+            },
             { 146, "a write that was refused brought its group into being" },
-            { 1324, "a copy of identity that could not be read once was called damaged, and the node was told to begin anew" },
-            { 2152, "a death that was planned for the last life of the process came in the judge's own start (the simulator's fault)" },
+            {
+                1324,
+                "a copy of identity that could not be read once was called damaged, and the node was told to begin anew"
+            },
+            {
+                2152,
+                "a death that was planned for the last life of the process came in the judge's own start (the simulator's fault)"
+            },
         };
 
     [Theory]
@@ -56,7 +65,10 @@ public sealed class LogWorldTests
         for (ulong seed = from; seed < end; seed++)
         {
             LogSeedReport report = LogWorld.Run(seed, settings);
-            Assert.True(report.Failure is null, $"./swarm --layer log --seeds 1 --from {seed}{(settings.AllowsFalseWrites ? " --rot" : "")}: {report.Failure}");
+            Assert.True(
+                report.Failure is null,
+                $"./swarm --layer log --seeds 1 --from {seed}{(settings.AllowsFalseWrites ? " --rot" : "")}: {report.Failure}"
+            );
             damages += report.Damages;
         }
 
@@ -70,15 +82,30 @@ public sealed class LogWorldTests
             { 71, "a mark in a sector that can't be read counted as none, and what it proved was dropped as torn" },
             { 106, "a group that was removed and founded again in what was damaged had the start of its first life" },
             { 129, "the newest segment was missing, and the batches that followed had numbers that were in use" },
-            { 6, "a retired segment with a bad sector became a spare, and the log that ended there was called damaged" },
+            {
+                6,
+                "a retired segment with a bad sector became a spare, and the log that ended there was called damaged"
+            },
             { 252, "the same, with half a batch in it" },
             { 316, "the segment's beginning was missing, nothing older was there, and the rest was taken for all" },
             { 574, "a start after a clean stop went on in a segment with a bad sector ahead" },
-            { 584, "all was lost and nothing said so on disk: a retired segment came back with power, and with it its groups" },
-            { 916, "a start dropped the last batch, as it may, and died; the judge no longer knew that it may (the judge's fault)" },
+            {
+                584,
+                "all was lost and nothing said so on disk: a retired segment came back with power, and with it its groups"
+            },
+            {
+                916,
+                "a start dropped the last batch, as it may, and died; the judge no longer knew that it may (the judge's fault)"
+            },
             { 667, "that groups may be missing was said by one start only, which died" },
-            { 1412, "a group was founded again in what was damaged, its entries were named by runs, and it had the start of its first life" },
-            { 2329, "other entries came in the place of committed ones that were lost, which no leader brings (the simulator's fault)" },
+            {
+                1412,
+                "a group was founded again in what was damaged, its entries were named by runs, and it had the start of its first life"
+            },
+            {
+                2329,
+                "other entries came in the place of committed ones that were lost, which no leader brings (the simulator's fault)"
+            },
         };
 
     [Theory]
@@ -92,7 +119,10 @@ public sealed class LogWorldTests
 
     /// <summary>Seeds that once failed with lost or misdirected writes.</summary>
     [Theory]
-    [InlineData(257, "the write of a segment's last batch was lost, and only the next segment, whose first batch was cut short, told that there was one")]
+    [InlineData(
+        257,
+        "the write of a segment's last batch was lost, and only the next segment, whose first batch was cut short, told that there was one"
+    )]
     [InlineData(318, "the same, with a segment next of which one record was left")]
     public void A_seed_that_failed_once_with_false_writes(ulong seed, string found)
     {
@@ -161,9 +191,7 @@ public sealed class LogWorldTests
                 {
                     Open(disk).Dispose();
                 }
-                catch (StorageFailedException)
-                {
-                }
+                catch (StorageFailedException) { }
 
                 disk.Kill();
             }
@@ -330,7 +358,10 @@ public sealed class LogWorldTests
             WriteAheadLog again = Open(fork);
             again.Dispose();
             string newest = fork.VisibleFiles.Last(path => path.EndsWith(".log", StringComparison.Ordinal));
-            Assert.True(string.CompareOrdinal(newest, $"log/{Segment.NameOf(3)}") >= 0, $"{newest} after a start that died at call {nth}");
+            Assert.True(
+                string.CompareOrdinal(newest, $"log/{Segment.NameOf(3)}") >= 0,
+                $"{newest} after a start that died at call {nth}"
+            );
         }
     }
 
@@ -346,8 +377,12 @@ public sealed class LogWorldTests
         log.Append(G, term: 1, first: 2, last: 2, size: 8000);
         log.Append(G, term: 1, first: 3, last: 3);
         log.Dispose();
-        LogRecord large = Assert.Single(LogTools.Dump(disk), record => record.Id.Index == new LogIndex(2) && record.IsEntry);
-        LogRecord last = Assert.Single(LogTools.Dump(disk), record => record.Id.Index == new LogIndex(3) && record.IsEntry);
+        LogRecord large = Assert.Single(LogTools.Dump(disk), record =>
+            record.Id.Index == new LogIndex(2) && record.IsEntry
+        );
+        LogRecord last = Assert.Single(LogTools.Dump(disk), record =>
+            record.Id.Index == new LogIndex(3) && record.IsEntry
+        );
         using (IDiskFile file = disk.Open($"log/{last.Segment}", DiskAccess.ReadWrite))
         {
             byte[] batch = new byte[1024];
@@ -375,7 +410,14 @@ public sealed class LogWorldTests
         WriteAheadLog log = WriteAheadLog.Open(disk, options);
         log.Append(G, term: 1, first: 1, last: 1);
         byte[] payload = new byte[RecordHeader.Size];
-        var forged = new RecordHeader { Kind = RecordKind.Truncate, Group = G.Value, Sequence = 1000, Batch = 900, Segment = 1 };
+        var forged = new RecordHeader
+        {
+            Kind = RecordKind.Truncate,
+            Group = G.Value,
+            Sequence = 1000,
+            Batch = 900,
+            Segment = 1,
+        };
         forged.Write(payload, salt: 0);
         var write = new LogWrite();
         write.Begin(G);
@@ -400,7 +442,10 @@ public sealed class LogWorldTests
     {
         for (ulong seed = 1; seed <= 60; seed++)
         {
-            var disk = new SimulatedDisk(new SeededRandom(seed), new SimulatedDiskOptions { Journal = JournalOrder.Adversarial });
+            var disk = new SimulatedDisk(
+                new SeededRandom(seed),
+                new SimulatedDiskOptions { Journal = JournalOrder.Adversarial }
+            );
             WriteAheadLog log = Open(disk);
             log.Append(G, term: 1, first: 1, last: 3);
             log.Dispose();
@@ -417,9 +462,7 @@ public sealed class LogWorldTests
                     log.Append(G, term: 1, index, index, size: 4000);
                 }
             }
-            catch (StorageFailedException)
-            {
-            }
+            catch (StorageFailedException) { }
 
             disk.StopFaults();
             for (int starts = 0; starts < 4; starts++)

@@ -26,7 +26,9 @@ public sealed class MissingGroupsTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Once_it_is_settled_the_next_start_names_the_missing_groups_though_nothing_was_written_since(bool isClosed)
+    public void Once_it_is_settled_the_next_start_names_the_missing_groups_though_nothing_was_written_since(
+        bool isClosed
+    )
     {
         SimulatedDisk disk = WithoutSegments();
         using (WriteAheadLog log = Open(disk))

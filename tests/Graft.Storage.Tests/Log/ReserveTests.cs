@@ -129,9 +129,7 @@ public sealed class ReserveTests
     // Mimics the writer's maintenance after each batch.
     private static void KeepReserve(WriteAheadLog log)
     {
-        while (log.IsOnLastReserve && log.Maintain())
-        {
-        }
+        while (log.IsOnLastReserve && log.Maintain()) { }
     }
 
     /// <summary>Appends commands until the disk is full.</summary>

@@ -86,8 +86,12 @@ public sealed class WriteAheadLogTests
         using WriteAheadLog again = Open(_disk);
 
         Assert.Equal(
-            [new TermRun(new Term(1), new LogIndex(1), new LogIndex(4)), new TermRun(new Term(2), new LogIndex(5), new LogIndex(5))],
-            again.Recovery.Groups[0].Log);
+            [
+                new TermRun(new Term(1), new LogIndex(1), new LogIndex(4)),
+                new TermRun(new Term(2), new LogIndex(5), new LogIndex(5)),
+            ],
+            again.Recovery.Groups[0].Log
+        );
     }
 
     [Fact]
@@ -237,11 +241,17 @@ public sealed class WriteAheadLogTests
     public void Another_cluster_and_a_second_log_are_refused()
     {
         using WriteAheadLog log = Open(_disk);
-        Assert.Contains("in use", Assert.Throws<StorageRefusedException>(() => Open(_disk)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "in use",
+            Assert.Throws<StorageRefusedException>(() => Open(_disk)).Message,
+            StringComparison.Ordinal
+        );
         log.Append(G, term: 1, first: 1, last: 1);
         log.Dispose();
 
-        StorageRefusedException refused = Assert.Throws<StorageRefusedException>(() => WriteAheadLog.Open(_disk, Options with { Node = new NodeId(4) }));
+        StorageRefusedException refused = Assert.Throws<StorageRefusedException>(() =>
+            WriteAheadLog.Open(_disk, Options with { Node = new NodeId(4) })
+        );
 
         Assert.Contains("n3", refused.Message, StringComparison.Ordinal);
         Assert.Contains("n4", refused.Message, StringComparison.Ordinal);

@@ -100,7 +100,10 @@ public sealed class GroupRestoreTests
     [Fact]
     public void An_undecodable_configuration_and_all_later_entries_are_lost()
     {
-        RecoveredGroup group = Group(runs: [(1, 1, 3), (2, 4, 9)], memberships: [(1, Encoded(Three)), (6, new byte[] { 9, 9, 9 })]);
+        RecoveredGroup group = Group(
+            runs: [(1, 1, 3), (2, 4, 9)],
+            memberships: [(1, Encoded(Three)), (6, new byte[] { 9, 9, 9 })]
+        );
 
         GroupRestore restore = Restore(group, snapshot: null);
 
@@ -114,7 +117,10 @@ public sealed class GroupRestoreTests
     [Fact]
     public void A_configuration_that_cannot_be_decoded_below_the_snapshot_costs_no_entry()
     {
-        RecoveredGroup group = Group(runs: [(1, 1, 3), (2, 4, 9)], memberships: [(2, new byte[] { 9 }), (8, Encoded(Four))]);
+        RecoveredGroup group = Group(
+            runs: [(1, 1, 3), (2, 4, 9)],
+            memberships: [(2, new byte[] { 9 }), (8, Encoded(Four))]
+        );
 
         GroupRestore restore = Restore(group, At(6, 2));
 
@@ -242,12 +248,17 @@ public sealed class GroupRestoreTests
         {
             var random = new SeededRandom(seed);
             RecoveredGroup? group = random.Chance(50) ? null : Draw(random);
-            Snapshot? snapshot = random.Chance(300) ? null : At((ulong)random.Next(0, 14), (ulong)random.Next(1, 4), random);
+            Snapshot? snapshot = random.Chance(300)
+                ? null
+                : At((ulong)random.Next(0, 14), (ulong)random.Next(1, 4), random);
 
             GroupRestore restore = GroupRestore.Of(G, group, snapshot);
 
             Start(restore);
-            Assert.True(restore.First is null || restore.State.Lost == (restore.First.Lost ?? group?.Lost), $"seed {seed}");
+            Assert.True(
+                restore.First is null || restore.State.Lost == (restore.First.Lost ?? group?.Lost),
+                $"seed {seed}"
+            );
             GroupRestore second = GroupRestore.Of(G, Written(restore), restore.State.Snapshot);
             Assert.True(second.First is null, $"seed {seed}: {string.Join(' ', second.Notes)}");
         }
@@ -263,13 +274,21 @@ public sealed class GroupRestoreTests
     private static void Start(GroupRestore restore)
     {
         var core = new RaftCore(
-            new RaftOptions { Cluster = new ClusterId(11), Node = new NodeId(3), Incarnation = new Incarnation(2), Seed = 1 },
+            new RaftOptions
+            {
+                Cluster = new ClusterId(11),
+                Node = new NodeId(3),
+                Incarnation = new Incarnation(2),
+                Seed = 1,
+            },
             restore.State,
-            new Instant(1_000_000_000));
+            new Instant(1_000_000_000)
+        );
 
         // The lost entries may be present again, in a snapshot or because the last process exited before it recorded
         // the repair.
-        bool isHere = restore.State.Lost is { HighestAcknowledged: { } mark } && core.Log.Last.IsAtLeastAsUpToDateAs(mark);
+        bool isHere =
+            restore.State.Lost is { HighestAcknowledged: { } mark } && core.Log.Last.IsAtLeastAsUpToDateAs(mark);
         Assert.Equal(restore.State.Lost is not null && !isHere, core.IsRepairing);
     }
 
@@ -283,7 +302,8 @@ public sealed class GroupRestoreTests
             LogStart.Of(state.LogStart, state.MembershipAtStart.Index, state.MembershipAtStart.Membership),
             state.Log,
             [.. state.Memberships.Select(each => (each.Index, (ReadOnlyMemory<byte>)Encoded(each.Membership)))],
-            state.Lost);
+            state.Lost
+        );
     }
 
     private static RecoveredGroup Draw(SeededRandom random)
@@ -296,7 +316,9 @@ public sealed class GroupRestoreTests
         for (int i = random.Next(0, 3); i > 0; i--)
         {
             ulong last = next + (ulong)random.Next(0, 3);
-            runs.Add((random.Chance(30) ? (ulong)random.Next(0, 2) : runTerm, random.Chance(30) ? next + 1 : next, last));
+            runs.Add(
+                (random.Chance(30) ? (ulong)random.Next(0, 2) : runTerm, random.Chance(30) ? next + 1 : next, last)
+            );
             next = last + 1;
             runTerm += (ulong)random.Next(1, 2);
         }
@@ -312,30 +334,50 @@ public sealed class GroupRestoreTests
         }
 
         RecoveredGroup group = Group((start, term), [.. runs], [.. memberships]);
-        LogKind kind = random.Chance(100) ? LogKind.Undecided : random.Chance(200) ? LogKind.HeadersOnly : LogKind.Full;
+        LogKind kind =
+            random.Chance(100) ? LogKind.Undecided
+            : random.Chance(200) ? LogKind.HeadersOnly
+            : LogKind.Full;
         ulong known = random.Chance(50) ? (ulong)random.Next(0, 2) : 20;
-        group = group with { HardState = new HardState(new Term(known), new NodeId(1), new LogIndex((ulong)random.Next(0, 12)), kind) };
-        return random.Chance(800) ? group : group with
+        group = group with
         {
-            Lost = new LostEntries(random.Chance(500) ? null : EntryId.Of((ulong)random.Next(1, 4), (ulong)random.Next(1, 20))),
-            Start = random.Chance(500) ? group.Start with { Membership = new byte[] { 4 } } : group.Start,
+            HardState = new HardState(new Term(known), new NodeId(1), new LogIndex((ulong)random.Next(0, 12)), kind),
         };
+        return random.Chance(800)
+            ? group
+            : group with
+            {
+                Lost = new LostEntries(
+                    random.Chance(500) ? null : EntryId.Of((ulong)random.Next(1, 4), (ulong)random.Next(1, 20))
+                ),
+                Start = random.Chance(500) ? group.Start with { Membership = new byte[] { 4 } } : group.Start,
+            };
     }
 
     private static RecoveredGroup Group(
-        (ulong Index, ulong Term) start = default, (ulong Term, ulong First, ulong Last)[]? runs = null, (ulong Index, byte[] Bytes)[]? memberships = null) =>
+        (ulong Index, ulong Term) start = default,
+        (ulong Term, ulong First, ulong Last)[]? runs = null,
+        (ulong Index, byte[] Bytes)[]? memberships = null
+    ) =>
         new(
             G,
             new HardState(new Term(5), new NodeId(2), new LogIndex(7), LogKind.Full),
             start.Index == 0 ? LogStart.Zero : LogStart.Of(EntryId.Of(start.Term, start.Index), new LogIndex(1), Three),
             [.. (runs ?? []).Select(run => Run(run.Term, run.First, run.Last))],
             [.. (memberships ?? []).Select(each => (new LogIndex(each.Index), (ReadOnlyMemory<byte>)each.Bytes))],
-            null);
+            null
+        );
 
     private static Snapshot At(ulong index, ulong term, SeededRandom? random = null) =>
-        new(EntryId.Of(index == 0 ? 0 : term, index), random is null || random.Chance(900) ? Three : Membership.Empty, new LogIndex(Math.Min(index, 1)), 100);
+        new(
+            EntryId.Of(index == 0 ? 0 : term, index),
+            random is null || random.Chance(900) ? Three : Membership.Empty,
+            new LogIndex(Math.Min(index, 1)),
+            100
+        );
 
-    private static TermRun Run(ulong term, ulong first, ulong last) => new(new Term(term), new LogIndex(first), new LogIndex(last));
+    private static TermRun Run(ulong term, ulong first, ulong last) =>
+        new(new Term(term), new LogIndex(first), new LogIndex(last));
 
     private static byte[] Encoded(Membership membership)
     {

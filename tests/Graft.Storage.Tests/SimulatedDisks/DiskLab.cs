@@ -10,7 +10,12 @@ internal static class DiskLab
         new(new SeededRandom(seed), options);
 
     /// <summary>Creates a disk with one fully durable file.</summary>
-    internal static SimulatedDisk Holding(string path, byte[] content, ulong seed = 1, SimulatedDiskOptions? options = null)
+    internal static SimulatedDisk Holding(
+        string path,
+        byte[] content,
+        ulong seed = 1,
+        SimulatedDiskOptions? options = null
+    )
     {
         SimulatedDisk disk = Disk(seed, options);
         disk.Keep(path, content);

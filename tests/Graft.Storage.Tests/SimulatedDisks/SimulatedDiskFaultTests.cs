@@ -44,7 +44,9 @@ public sealed class SimulatedDiskFaultTests
         SimulatedDisk disk = Holding("a", [1]);
         disk.SetRate(DiskCall.FileExists, DiskFault.Deny, 200);
 
-        int refused = Enumerable.Range(0, 1000).Count(_ => Record.Exception(() => disk.FileExists("a")) is DiskException);
+        int refused = Enumerable
+            .Range(0, 1000)
+            .Count(_ => Record.Exception(() => disk.FileExists("a")) is DiskException);
 
         Assert.InRange(refused, 150, 250);
         Assert.Equal(refused, disk.Count(DiskFault.Deny));
@@ -348,8 +350,13 @@ public sealed class SimulatedDiskFaultTests
             Assert.Throws<ProcessDiedException>(() => disk.Keep("a", [1]));
             Assert.Throws<ProcessDiedException>(() => disk.FileExists("a"));
 
-            IEnumerable<string> pending = disk.Pending.Select(item => $"{item.Kind}".ToLowerInvariant() + $" {item.Path}");
-            Assert.Equal(expected[nth - 1], string.Join(", ", pending).Replace("data", "write", StringComparison.Ordinal));
+            IEnumerable<string> pending = disk.Pending.Select(item =>
+                $"{item.Kind}".ToLowerInvariant() + $" {item.Path}"
+            );
+            Assert.Equal(
+                expected[nth - 1],
+                string.Join(", ", pending).Replace("data", "write", StringComparison.Ordinal)
+            );
             disk.Kill();
             Assert.True(disk.FileExists("a"));
         }
@@ -366,7 +373,14 @@ public sealed class SimulatedDiskFaultTests
         disk.Rename("log/1", "log/2");
 
         string[] expected =
-            ["flush log/1", "flushdir log", "open log/1", "write log/1 @4096 10 B: Fail", "  Failed: input/output error", "rename log/1 -> log/2"];
+        [
+            "flush log/1",
+            "flushdir log",
+            "open log/1",
+            "write log/1 @4096 10 B: Fail",
+            "  Failed: input/output error",
+            "rename log/1 -> log/2",
+        ];
         Assert.Equal(expected, disk.TraceLines);
     }
 
@@ -389,21 +403,43 @@ public sealed class SimulatedDiskFaultTests
     {
         switch (call)
         {
-            case DiskCall.CreateDirectory: disk.CreateDirectory(fresh); break;
-            case DiskCall.ListFiles: disk.ListFiles(""); break;
-            case DiskCall.ListDirectories: disk.ListDirectories(""); break;
-            case DiskCall.FileExists: disk.FileExists("a"); break;
-            case DiskCall.Open: disk.Open("a", DiskAccess.Read).Dispose(); break;
-            case DiskCall.Create: disk.Open(fresh, DiskAccess.Create).Dispose(); break;
-            case DiskCall.Rename: disk.Rename(disk.ListFiles("")[0], fresh); break;
+            case DiskCall.CreateDirectory:
+                disk.CreateDirectory(fresh);
+                break;
+            case DiskCall.ListFiles:
+                disk.ListFiles("");
+                break;
+            case DiskCall.ListDirectories:
+                disk.ListDirectories("");
+                break;
+            case DiskCall.FileExists:
+                disk.FileExists("a");
+                break;
+            case DiskCall.Open:
+                disk.Open("a", DiskAccess.Read).Dispose();
+                break;
+            case DiskCall.Create:
+                disk.Open(fresh, DiskAccess.Create).Dispose();
+                break;
+            case DiskCall.Rename:
+                disk.Rename(disk.ListFiles("")[0], fresh);
+                break;
             case DiskCall.Delete:
                 disk.Open(fresh, DiskAccess.Create).Dispose();
                 disk.Delete(fresh);
                 break;
-            case DiskCall.FlushDirectory: disk.FlushDirectory(""); break;
-            case DiskCall.Lock: disk.Lock(fresh, "holder").Dispose(); break;
-            case DiskCall.Read: disk.ReadAll("a"); break;
-            case DiskCall.Write: disk.Overwrite("a", [2]); break;
+            case DiskCall.FlushDirectory:
+                disk.FlushDirectory("");
+                break;
+            case DiskCall.Lock:
+                disk.Lock(fresh, "holder").Dispose();
+                break;
+            case DiskCall.Read:
+                disk.ReadAll("a");
+                break;
+            case DiskCall.Write:
+                disk.Overwrite("a", [2]);
+                break;
             default:
                 using (IDiskFile file = disk.Open("a", DiskAccess.ReadWrite))
                 {

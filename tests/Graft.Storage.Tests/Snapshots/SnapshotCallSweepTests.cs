@@ -60,12 +60,24 @@ public sealed class SnapshotCallSweepTests
                 }
 
                 string line = disk.TraceLines.Single(made => made.EndsWith($": {fault}", StringComparison.Ordinal));
-                bool isFinal = fault == DiskFault.Fail && call is DiskCall.Write or DiskCall.Flush or DiskCall.FlushDirectory or DiskCall.SetLength;
+                bool isFinal =
+                    fault == DiskFault.Fail
+                    && call is DiskCall.Write or DiskCall.Flush or DiskCall.FlushDirectory or DiskCall.SetLength;
                 Assert.True(!isFinal || failure is StorageFailedException, $"{line}, and the store goes on");
-                Assert.True(call == DiskCall.Delete || history.Warnings.Count == 0, $"{line}: {string.Join(' ', history.Warnings)}");
+                Assert.True(
+                    call == DiskCall.Delete || history.Warnings.Count == 0,
+                    $"{line}: {string.Join(' ', history.Warnings)}"
+                );
                 Assert.True(fault == DiskFault.Fail || failure is null, $"{line}: {failure}");
-                foreach (Action<SimulatedDisk> crash in (Action<SimulatedDisk>[])[
-                    after => after.Kill(), after => after.Crash(CrashMode.LoseAll), after => after.Crash(CrashMode.KeepAll), after => after.Crash(CrashMode.Random)])
+                foreach (
+                    Action<SimulatedDisk> crash in (Action<SimulatedDisk>[])
+                        [
+                            after => after.Kill(),
+                            after => after.Crash(CrashMode.LoseAll),
+                            after => after.Crash(CrashMode.KeepAll),
+                            after => after.Crash(CrashMode.Random),
+                        ]
+                )
                 {
                     SimulatedDisk after = disk.Fork();
                     crash(after);
@@ -128,7 +140,10 @@ public sealed class SnapshotCallSweepTests
         Assert.True(answers > 0, "Somebody has answered.");
     }
 
-    private static (long Calls, long Outcomes) ForEachDeath(JournalOrder journal, Func<SimulatedDisk, IEnumerable<Action<SimulatedDisk>>> crashes)
+    private static (long Calls, long Outcomes) ForEachDeath(
+        JournalOrder journal,
+        Func<SimulatedDisk, IEnumerable<Action<SimulatedDisk>>> crashes
+    )
     {
         long outcomes = 0;
         for (long call = 1; ; call++)
@@ -141,9 +156,7 @@ public sealed class SnapshotCallSweepTests
                 Assert.Empty(history.Warnings);
                 return (call - 1, outcomes);
             }
-            catch (ProcessDiedException)
-            {
-            }
+            catch (ProcessDiedException) { }
 
             foreach (Action<SimulatedDisk> crash in crashes(history.Disk))
             {
@@ -158,12 +171,18 @@ public sealed class SnapshotCallSweepTests
     private static SimulatedDisk Disk(JournalOrder journal) =>
         new(new SeededRandom(5), new SimulatedDiskOptions { Journal = journal, TraceLines = 10_000 });
 
-    private static bool Applies(DiskCall call, DiskFault fault) => fault switch
-    {
-        DiskFault.ShortRead => call == DiskCall.Read,
-        DiskFault.NoSpace => call is DiskCall.CreateDirectory or DiskCall.Create or DiskCall.Rename or DiskCall.Write or DiskCall.SetLength,
+    private static bool Applies(DiskCall call, DiskFault fault) =>
+        fault switch
+        {
+            DiskFault.ShortRead => call == DiskCall.Read,
+            DiskFault.NoSpace => call
+                is DiskCall.CreateDirectory
+                    or DiskCall.Create
+                    or DiskCall.Rename
+                    or DiskCall.Write
+                    or DiskCall.SetLength,
 
-        // Read failures quarantine the file, and are tested separately.
-        _ => call != DiskCall.Read,
-    };
+            // Read failures quarantine the file, and are tested separately.
+            _ => call != DiskCall.Read,
+        };
 }

@@ -67,11 +67,16 @@ public sealed class SnapshotFormatTests
         byte[] seed = [.. bytes.AsSpan(Header - 4, 4), .. new byte[8], 3, 0, 0, 0];
         Assert.Equal(3, bytes[Header]);
         Assert.Equal(
-            Crc32C.Continue(Crc32C.Of(seed), [1, 2, 3]), BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(Header + 4)));
+            Crc32C.Continue(Crc32C.Of(seed), [1, 2, 3]),
+            BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(Header + 4))
+        );
 
         const int Footer = Header + 8 + 3;
         Assert.Equal(0u, BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(Footer)));
-        Assert.Equal(Crc32C.Of(bytes.AsSpan(0, Footer)), BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(Footer + 4)));
+        Assert.Equal(
+            Crc32C.Of(bytes.AsSpan(0, Footer)),
+            BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(Footer + 4))
+        );
         Assert.Equal(Footer + 36, BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(Footer + 8)));
         Assert.Equal(3, BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(Footer + 16)));
         Assert.Equal("GRAFTEND"u8, bytes.AsSpan(Footer + 28));
@@ -110,7 +115,8 @@ public sealed class SnapshotFormatTests
             Assert.Contains($"the end of the file at byte {length}", Verify(1).Fault!.Found, StringComparison.Ordinal);
             Assert.Equal(
                 SnapshotError.Damaged,
-                Assert.Throws<SnapshotException>(() => _shelf.Store.Open(Shelf.Group, EntryId.Of(2, 1))).Error);
+                Assert.Throws<SnapshotException>(() => _shelf.Store.Open(Shelf.Group, EntryId.Of(2, 1))).Error
+            );
         }
 
         _shelf.Replace(Shelf.PathOf(1), [.. bytes, 0]);
@@ -159,7 +165,7 @@ public sealed class SnapshotFormatTests
         _shelf.Put(1, Shelf.Content(100));
         byte[] valid = _shelf.Bytes(Shelf.PathOf(1));
         var random = new SeededRandom(17);
-        for (long budget = 8_000_000; budget > 0;)
+        for (long budget = 8_000_000; budget > 0; )
         {
             byte[] bytes = [.. valid];
             int changes = random.Next(1, 4);
@@ -219,7 +225,9 @@ public sealed class SnapshotFormatTests
     private static int PartOf(int offset, int length)
     {
         const int Header = 64 + 33 + 4;
-        return offset < Header ? 0 : offset >= length - 36 ? 4 : 1 + ((offset - Header) / (Shelf.ChunkBytes + 8));
+        return offset < Header ? 0
+            : offset >= length - 36 ? 4
+            : 1 + ((offset - Header) / (Shelf.ChunkBytes + 8));
     }
 
     private SnapshotVerdict Verify(ulong index) => SnapshotTools.Verify(_shelf.Disk, Shelf.PathOf(index));

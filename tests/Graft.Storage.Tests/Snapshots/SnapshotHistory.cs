@@ -56,20 +56,31 @@ internal sealed class SnapshotHistory
 
         // The snapshot that was found must be durable.
         after.Crash(CrashMode.LoseAll);
-        Assert.True(found?.Last == Find(after, warnings, at)?.Last, $"{at}: {found?.Last} was found once, and not again");
+        Assert.True(
+            found?.Last == Find(after, warnings, at)?.Last,
+            $"{at}: {found?.Last} was found once, and not again"
+        );
         SnapshotStore store = SnapshotStore.Open(after, Shelf.Cluster, warnings, Shelf.ChunkBytes);
         if (found is null || found.Last.Index < Sent.Snapshot.Last.Index)
         {
             using SnapshotReceiver receiver = store.OpenReceive(Shelf.Group, Sent.Snapshot);
-            Assert.True(receiver.Write(receiver.ResumeOffset, Sent.Bytes.AsSpan((int)receiver.ResumeOffset)).IsAccepted, at);
+            Assert.True(
+                receiver.Write(receiver.ResumeOffset, Sent.Bytes.AsSpan((int)receiver.ResumeOffset)).IsAccepted,
+                at
+            );
             receiver.Complete();
             found = Sent.Snapshot;
         }
 
         store.Prune(Shelf.Group, keep: 1, warnings);
         after.Crash(CrashMode.LoseAll);
-        SnapshotListing left = Assert.Single(SnapshotStore.Open(after, Shelf.Cluster, warnings, Shelf.ChunkBytes).List(Shelf.Group));
-        Assert.True(left.Last == found.Last && left.Verdict.Validity == SnapshotValidity.Valid, $"{at}: {left.Last} is {left.Verdict.Validity}");
+        SnapshotListing left = Assert.Single(
+            SnapshotStore.Open(after, Shelf.Cluster, warnings, Shelf.ChunkBytes).List(Shelf.Group)
+        );
+        Assert.True(
+            left.Last == found.Last && left.Verdict.Validity == SnapshotValidity.Valid,
+            $"{at}: {left.Last} is {left.Verdict.Validity}"
+        );
         Assert.True(warnings.Count == 0, $"{at}: {string.Join(' ', warnings)}");
         Assert.True(after.VisibleFiles.Count == 1, $"{at}: {string.Join(' ', after.VisibleFiles)}");
     }
@@ -78,11 +89,23 @@ internal sealed class SnapshotHistory
     {
         SnapshotStore store = SnapshotStore.Open(after, Shelf.Cluster, warnings, Shelf.ChunkBytes);
         ulong[] there = [.. store.List(Shelf.Group).Select(listing => listing.Last.Index.Value)];
-        Assert.True(_kept.IsSubsetOf(there), $"{at}: {string.Join(' ', there)} are there, and {string.Join(' ', _kept)} have to be");
-        Assert.True(!_deleted.Overlaps(there), $"{at}: {string.Join(' ', there)} are there, and {string.Join(' ', _deleted)} were deleted");
-        Assert.True(_begun.IsSupersetOf(there), $"{at}: {string.Join(' ', there)} are there, and {string.Join(' ', _begun)} were begun");
+        Assert.True(
+            _kept.IsSubsetOf(there),
+            $"{at}: {string.Join(' ', there)} are there, and {string.Join(' ', _kept)} have to be"
+        );
+        Assert.True(
+            !_deleted.Overlaps(there),
+            $"{at}: {string.Join(' ', there)} are there, and {string.Join(' ', _deleted)} were deleted"
+        );
+        Assert.True(
+            _begun.IsSupersetOf(there),
+            $"{at}: {string.Join(' ', there)} are there, and {string.Join(' ', _begun)} were begun"
+        );
         Snapshot? found = store.FindNewestValid(Shelf.Group, warnings);
-        Assert.True(found?.Last.Index.Value == (there.Length == 0 ? null : there[0]), $"{at}: {found?.Last} of {string.Join(' ', there)} is the newest");
+        Assert.True(
+            found?.Last.Index.Value == (there.Length == 0 ? null : there[0]),
+            $"{at}: {found?.Last} of {string.Join(' ', there)} is the newest"
+        );
         foreach (ulong index in there)
         {
             using SnapshotReader reader = store.Open(Shelf.Group, EntryId.Of(2, index));
@@ -96,26 +119,35 @@ internal sealed class SnapshotHistory
 
     private void Start() => _store = SnapshotStore.Open(Disk, Shelf.Cluster, _warnings, Shelf.ChunkBytes);
 
-    private void Publish(ulong index) => Try(() =>
-    {
-        using SnapshotWriter writer = _store!.Create(Shelf.Group, Shelf.At(index));
-        writer.Write(ContentOf(index));
-        _begun.Add(index);
-        writer.Complete();
-        _kept.Add(index);
-    });
-
-    private void Receive(int upTo) => Try(() =>
-    {
-        using SnapshotReceiver receiver = _store!.OpenReceive(Shelf.Group, Sent.Snapshot);
-        _begun.Add(Sent.Snapshot.Last.Index.Value);
-        Assert.True(receiver.Write(receiver.ResumeOffset, Sent.Bytes.AsSpan((int)receiver.ResumeOffset, upTo - (int)receiver.ResumeOffset)).IsAccepted);
-        if (upTo == Sent.Bytes.Length)
+    private void Publish(ulong index) =>
+        Try(() =>
         {
-            receiver.Complete();
-            _kept.Add(Sent.Snapshot.Last.Index.Value);
-        }
-    });
+            using SnapshotWriter writer = _store!.Create(Shelf.Group, Shelf.At(index));
+            writer.Write(ContentOf(index));
+            _begun.Add(index);
+            writer.Complete();
+            _kept.Add(index);
+        });
+
+    private void Receive(int upTo) =>
+        Try(() =>
+        {
+            using SnapshotReceiver receiver = _store!.OpenReceive(Shelf.Group, Sent.Snapshot);
+            _begun.Add(Sent.Snapshot.Last.Index.Value);
+            Assert.True(
+                receiver
+                    .Write(
+                        receiver.ResumeOffset,
+                        Sent.Bytes.AsSpan((int)receiver.ResumeOffset, upTo - (int)receiver.ResumeOffset)
+                    )
+                    .IsAccepted
+            );
+            if (upTo == Sent.Bytes.Length)
+            {
+                receiver.Complete();
+                _kept.Add(Sent.Snapshot.Last.Index.Value);
+            }
+        });
 
     private void Prune(int keep, params ulong[] superseded)
     {

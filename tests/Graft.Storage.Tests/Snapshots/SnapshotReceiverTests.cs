@@ -99,7 +99,9 @@ public sealed class SnapshotReceiverTests
         foreach (long offset in new long[] { 0, 101, 119, 121, long.MaxValue, -1 })
         {
             Assert.Equal(
-                new SnapshotReceipt(SnapshotReceiptOutcome.WrongOffset, 120, null), receiver.Write(offset, _bytes.AsSpan(0, 5)));
+                new SnapshotReceipt(SnapshotReceiptOutcome.WrongOffset, 120, null),
+                receiver.Write(offset, _bytes.AsSpan(0, 5))
+            );
         }
 
         Assert.Equal(SnapshotReceiptOutcome.BehindEnd, receiver.Write(120, new byte[_bytes.Length - 119]).Outcome);

@@ -13,15 +13,26 @@ public sealed class SnapshotStoreTests
         _shelf.Put(1, Shelf.Content(5));
         _shelf.Put(2, Shelf.Content(5));
 
-        string[] publications = [.. _shelf.Disk.Done.Where(line => line.StartsWith("flush", StringComparison.Ordinal)
-            || line.StartsWith("rename", StringComparison.Ordinal))];
+        string[] publications =
+        [
+            .. _shelf.Disk.Done.Where(line =>
+                line.StartsWith("flush", StringComparison.Ordinal)
+                || line.StartsWith("rename", StringComparison.Ordinal)
+            ),
+        ];
         Assert.Equal(
             [
-                $"flush {Writing(1)}", $"rename {Writing(1)}", $"flush directory {Shelf.Directory}",
-                "flush directory snapshots", "flush directory ",
-                $"flush {Writing(2)}", $"rename {Writing(2)}", $"flush directory {Shelf.Directory}",
+                $"flush {Writing(1)}",
+                $"rename {Writing(1)}",
+                $"flush directory {Shelf.Directory}",
+                "flush directory snapshots",
+                "flush directory ",
+                $"flush {Writing(2)}",
+                $"rename {Writing(2)}",
+                $"flush directory {Shelf.Directory}",
             ],
-            publications);
+            publications
+        );
     }
 
     [Fact] // H10: an existing directory hasn't necessarily been fsynced
@@ -35,7 +46,8 @@ public sealed class SnapshotStoreTests
 
         Assert.Equal(
             [$"flush directory {Shelf.Directory}", "flush directory snapshots", "flush directory "],
-            _shelf.Disk.Done.Where(line => line.StartsWith("flush", StringComparison.Ordinal)));
+            _shelf.Disk.Done.Where(line => line.StartsWith("flush", StringComparison.Ordinal))
+        );
     }
 
     [Fact]
@@ -62,7 +74,8 @@ public sealed class SnapshotStoreTests
             writer.Write(Shelf.Content(100));
             Assert.Equal(
                 SnapshotError.Busy,
-                Assert.Throws<SnapshotException>(() => _shelf.Store.Create(Shelf.Group, Shelf.At(1))).Error);
+                Assert.Throws<SnapshotException>(() => _shelf.Store.Create(Shelf.Group, Shelf.At(1))).Error
+            );
         }
 
         Assert.Empty(_shelf.Names);
@@ -142,7 +155,8 @@ public sealed class SnapshotStoreTests
         _shelf.Put(2, Shelf.Content(40));
         _shelf.Flip(Shelf.PathOf(2), 130);
         _shelf.Replace(Writing(3), [1]);
-        _shelf.Disk.Rule = (operation, _) => operation is "rename" or "delete" or "write" or "create" ? DiskError.NoSpace : null;
+        _shelf.Disk.Rule = (operation, _) =>
+            operation is "rename" or "delete" or "write" or "create" ? DiskError.NoSpace : null;
 
         _shelf.Restart();
 
@@ -157,7 +171,11 @@ public sealed class SnapshotStoreTests
         _shelf.Put(1, Shelf.Content(5));
         _shelf.Memory.Rename(Shelf.PathOf(1), Shelf.PathOf(5));
         Assert.Null(Newest());
-        Assert.Contains("expected a snapshot up to 5@t2, found one up to 1@t2", _shelf.Warnings[0].Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "expected a snapshot up to 5@t2, found one up to 1@t2",
+            _shelf.Warnings[0].Text,
+            StringComparison.Ordinal
+        );
 
         _shelf.Put(1, Shelf.Content(5));
         string elsewhere = "snapshots/0000000000000008";
@@ -197,11 +215,16 @@ public sealed class SnapshotStoreTests
         SnapshotException refusal = Assert.Throws<SnapshotException>(Newest);
 
         Assert.Equal(SnapshotError.UnknownFormat, refusal.Error);
-        Assert.Contains("expected format 1, the newest this program reads, found format 2", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "expected format 1, the newest this program reads, found format 2",
+            refusal.Message,
+            StringComparison.Ordinal
+        );
         Assert.Equal(2, _shelf.Names.Length);
         Assert.Equal(
             [SnapshotValidity.UnknownFormat, SnapshotValidity.Valid],
-            _shelf.Store.List(Shelf.Group).Select(listing => listing.Verdict.Validity));
+            _shelf.Store.List(Shelf.Group).Select(listing => listing.Verdict.Validity)
+        );
     }
 
     [Fact]
@@ -218,8 +241,14 @@ public sealed class SnapshotStoreTests
 
         Assert.Equal([Shelf.PathOf(1), Shelf.PathOf(3)], _shelf.Store.Prune(Shelf.Group, 2, _shelf.Warnings));
         Assert.Equal(
-            [$"{2:x16}-{2:x16}.snap.damaged", $"{4:x16}-{2:x16}.snap", $"{5:x16}-{2:x16}.snap.damaged", $"{6:x16}-{2:x16}.snap"],
-            _shelf.Names);
+            [
+                $"{2:x16}-{2:x16}.snap.damaged",
+                $"{4:x16}-{2:x16}.snap",
+                $"{5:x16}-{2:x16}.snap.damaged",
+                $"{6:x16}-{2:x16}.snap",
+            ],
+            _shelf.Names
+        );
         Assert.Equal($"flush directory {Shelf.Directory}", _shelf.Disk.Done[^1]);
         Assert.Empty(_shelf.Store.Prune(Shelf.Group, 2, _shelf.Warnings));
     }
@@ -254,7 +283,11 @@ public sealed class SnapshotStoreTests
 
         _shelf.Put(5, Shelf.Content(40));
 
-        Assert.Contains($"{4:x16}", Assert.Single(_shelf.Store.Prune(Shelf.Group, 1, _shelf.Warnings)), StringComparison.Ordinal);
+        Assert.Contains(
+            $"{4:x16}",
+            Assert.Single(_shelf.Store.Prune(Shelf.Group, 1, _shelf.Warnings)),
+            StringComparison.Ordinal
+        );
         Assert.Equal(2, _shelf.Names.Length);
     }
 
@@ -270,7 +303,8 @@ public sealed class SnapshotStoreTests
         Assert.Null(_shelf.Store.FindNewestValid(new GroupId(99), _shelf.Warnings));
         Assert.Equal(
             SnapshotError.NotFound,
-            Assert.Throws<SnapshotException>(() => _shelf.Store.Open(Shelf.Group, EntryId.Of(1, 1))).Error);
+            Assert.Throws<SnapshotException>(() => _shelf.Store.Open(Shelf.Group, EntryId.Of(1, 1))).Error
+        );
     }
 
     [Theory]
@@ -282,7 +316,10 @@ public sealed class SnapshotStoreTests
     {
         _shelf.Disk.Rule = (what, _) => what == operation ? DiskError.NoSpace : null;
 
-        Assert.Equal(SnapshotError.NoSpace, Assert.Throws<SnapshotException>(() => _shelf.Put(1, Shelf.Content(50))).Error);
+        Assert.Equal(
+            SnapshotError.NoSpace,
+            Assert.Throws<SnapshotException>(() => _shelf.Put(1, Shelf.Content(50))).Error
+        );
         Assert.Empty(_shelf.Names);
 
         _shelf.Disk.Rule = (_, _) => null;
@@ -331,7 +368,10 @@ public sealed class SnapshotStoreTests
         Assert.Equal(16, fresh.Read(new byte[16]));
         SnapshotException refusal = Assert.Throws<SnapshotException>(() => fresh.Read(new byte[16]));
         Assert.Equal((SnapshotError.Damaged, 125L), (refusal.Error, refusal.Fault!.Offset));
-        Assert.Equal(SnapshotError.Damaged, Assert.Throws<SnapshotException>(() => fresh.ReadRaw(100, new byte[90])).Error);
+        Assert.Equal(
+            SnapshotError.Damaged,
+            Assert.Throws<SnapshotException>(() => fresh.ReadRaw(100, new byte[90])).Error
+        );
     }
 
     [Fact]

@@ -24,13 +24,21 @@ public sealed class LogToolsTests
             0000000000000001.log@4560                6        2 end        -        2@t1                 112 -        ok
             0000000000000001.log@8192                7        3 end        -        1@t1                 112 clean    ok
             """,
-            string.Join('\n', LogTools.Dump(disk)));
-        Assert.Equal("01000000000000000100000000000000 |................|", LogTools.Dump(disk).First(record => record.IsEntry).Preview());
+            string.Join('\n', LogTools.Dump(disk))
+        );
+        Assert.Equal(
+            "01000000000000000100000000000000 |................|",
+            LogTools.Dump(disk).First(record => record.IsEntry).Preview()
+        );
         LogVerdict verdict = LogTools.Verify(disk);
-        Assert.Equal((LogState.Sound, "", 1, 7L), (verdict.State, verdict.Explanation, verdict.Segments, verdict.Records));
+        Assert.Equal(
+            (LogState.Sound, "", 1, 7L),
+            (verdict.State, verdict.Explanation, verdict.Segments, verdict.Records)
+        );
         Assert.Equal(
             "0000000000000001.log 65536 B live, of n3 in cb, format 1, records 1..7, batches 1..3, g7 1..2",
-            LogTools.List(disk)[0].ToString());
+            LogTools.List(disk)[0].ToString()
+        );
     }
 
     [Fact]
@@ -61,7 +69,11 @@ public sealed class LogToolsTests
         LogVerdict verdict = LogTools.Verify(log.ToDisk());
 
         Assert.Equal(LogState.Damaged, verdict.State);
-        Assert.StartsWith($"{First} at byte {(at & ~15) - (at > 4300 ? 64 : 0)}: {rule}", verdict.Explanation, StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"{First} at byte {(at & ~15) - (at > 4300 ? 64 : 0)}: {rule}",
+            verdict.Explanation,
+            StringComparison.Ordinal
+        );
         Assert.Contains("g7 keeps its entries up to", verdict.Explanation, StringComparison.Ordinal);
         Assert.Contains("Copy the directory before anything else", verdict.Explanation, StringComparison.Ordinal);
         Assert.NotNull(Assert.Single(verdict.Groups).Lost);
@@ -99,12 +111,16 @@ public sealed class LogToolsTests
     public void Entries_are_exported_up_to_the_damage()
     {
         HostileLog log = Healthy(truncates: false);
-        Assert.Equal(2, LogTools.Export(log.ToDisk(), G, new LogIndex(1), new LogIndex(2)).Count(entry => entry.IsIntact));
+        Assert.Equal(
+            2,
+            LogTools.Export(log.ToDisk(), G, new LogIndex(1), new LogIndex(2)).Count(entry => entry.IsIntact)
+        );
         log.Files[First][4240 + 64] ^= 1;
         var exported = new List<StoredEntry>();
 
-        LogDamagedException damaged = Assert.Throws<LogDamagedException>(
-            () => exported.AddRange(LogTools.Export(log.ToDisk(), G, new LogIndex(1), new LogIndex(2)).Select(Keep)));
+        LogDamagedException damaged = Assert.Throws<LogDamagedException>(() =>
+            exported.AddRange(LogTools.Export(log.ToDisk(), G, new LogIndex(1), new LogIndex(2)).Select(Keep))
+        );
 
         Assert.StartsWith("Entry 2 of g7 isn't in the log", damaged.Message, StringComparison.Ordinal);
         StoredEntry Keep(StoredEntry entry)
@@ -138,44 +154,53 @@ public sealed class LogToolsTests
 
         DirectoryListing listing = LogTools.Describe(disk);
 
-        Assert.Equal(new DirectoryListing(new ClusterId(11), new NodeId(3), 1, 1, "sound", "process 12 of  machine") { Salt = Options.Salt }, listing);
+        Assert.Equal(
+            new DirectoryListing(new ClusterId(11), new NodeId(3), 1, 1, "sound", "process 12 of  machine")
+            {
+                Salt = Options.Salt,
+            },
+            listing
+        );
     }
 
     [Fact]
-    public void Nothing_on_the_disk_changes_and_no_damage_makes_the_tools_throw() => Fuzz.Run(2 << 20, allocationPerByte: 64, random =>
-    {
-        HostileLog log = HostileLog.Copy(random.Next(0, 5));
-        for (int i = random.Next(0, 3); i > 0; i--)
+    public void Nothing_on_the_disk_changes_and_no_damage_makes_the_tools_throw() =>
+        Fuzz.Run(2 << 20, allocationPerByte: 64, random =>
         {
-            string path = log.Pick(random);
-            log.Files[path] = Fuzz.Spoil(random, log.Files[path], log.Files[log.Pick(random)]);
-            log.Forge(random);
-        }
-
-        log.Files["lock"] = [1, 2, 3];
-        MemoryDisk disk = log.ToDisk();
-        try
-        {
-            _ = LogTools.Describe(disk);
-            _ = LogTools.Dump(disk).Sum(record => record.ToString().Length + record.Preview().Length);
-            LogVerdict verdict = LogTools.Verify(disk);
-            Assert.Equal(verdict.State == LogState.Sound, verdict.Explanation.Length == 0);
-            _ = LogTools.List(disk).Sum(segment => segment.ToString().Length);
-            foreach (RecoveredGroup group in verdict.Groups.Where(group => group.Last.Index > group.Start.At.Index))
+            HostileLog log = HostileLog.Copy(random.Next(0, 5));
+            for (int i = random.Next(0, 3); i > 0; i--)
             {
-                Assert.All(LogTools.Export(disk, group.Id, group.Start.At.Index.Next, group.Last.Index), entry => Assert.True(entry.IsIntact));
+                string path = log.Pick(random);
+                log.Files[path] = Fuzz.Spoil(random, log.Files[path], log.Files[log.Pick(random)]);
+                log.Forge(random);
             }
-        }
-        catch (StorageRefusedException)
-        {
-            // A documented failure.
-        }
 
-        SortedDictionary<string, byte[]> after = HostileLog.Read(disk);
-        Assert.Equal(log.Files.Keys, after.Keys);
-        Assert.All(log.Files, file => Assert.Equal(file.Value, after[file.Key]));
-        return log.Size;
-    });
+            log.Files["lock"] = [1, 2, 3];
+            MemoryDisk disk = log.ToDisk();
+            try
+            {
+                _ = LogTools.Describe(disk);
+                _ = LogTools.Dump(disk).Sum(record => record.ToString().Length + record.Preview().Length);
+                LogVerdict verdict = LogTools.Verify(disk);
+                Assert.Equal(verdict.State == LogState.Sound, verdict.Explanation.Length == 0);
+                _ = LogTools.List(disk).Sum(segment => segment.ToString().Length);
+                foreach (RecoveredGroup group in verdict.Groups.Where(group => group.Last.Index > group.Start.At.Index))
+                {
+                    Assert.All(LogTools.Export(disk, group.Id, group.Start.At.Index.Next, group.Last.Index), entry =>
+                        Assert.True(entry.IsIntact)
+                    );
+                }
+            }
+            catch (StorageRefusedException)
+            {
+                // A documented failure.
+            }
+
+            SortedDictionary<string, byte[]> after = HostileLog.Read(disk);
+            Assert.Equal(log.Files.Keys, after.Keys);
+            Assert.All(log.Files, file => Assert.Equal(file.Value, after[file.Key]));
+            return log.Size;
+        });
 
     private static HostileLog Healthy(bool truncates = true)
     {

@@ -22,9 +22,17 @@ internal sealed class Chain(LogWriter writer, GroupId group, ulong entries) : IL
 
     void ILogCompletion.Durable(LogWrite write, FlushToken token)
     {
-        if (Interlocked.Exchange(ref _isTelling, 1) != 0 || !token.Covers(write) || (write.Count > 0 && write.Entries[0].Id.Index.Value != _told + 1))
+        if (
+            Interlocked.Exchange(ref _isTelling, 1) != 0
+            || !token.Covers(write)
+            || (write.Count > 0 && write.Entries[0].Id.Index.Value != _told + 1)
+        )
         {
-            Done.TrySetException(new InvalidOperationException($"{group}: told of {write.Entries[0].Id} after {_told}, or of two at once."));
+            Done.TrySetException(
+                new InvalidOperationException(
+                    $"{group}: told of {write.Entries[0].Id} after {_told}, or of two at once."
+                )
+            );
             return;
         }
 

@@ -40,7 +40,8 @@ internal sealed class GatedDisk(IDisk disk) : IDisk, IDisposable
 
     internal void FailNextFlush() => _failsNext = true;
 
-    internal void AwaitFlush(TimeSpan patience) => Assert.True(_arrived.Wait(patience, TestContext.Current.CancellationToken));
+    internal void AwaitFlush(TimeSpan patience) =>
+        Assert.True(_arrived.Wait(patience, TestContext.Current.CancellationToken));
 
     private void Pass()
     {

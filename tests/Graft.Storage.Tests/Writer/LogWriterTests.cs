@@ -171,9 +171,13 @@ public sealed class LogWriterTests : IDisposable
         LogOptions options = Options with { SegmentBytes = 1 << 20 };
         using (var writer = new LogWriter(WriteAheadLog.Open(_disk, options)))
         {
-            Chain[] chains = [.. Enumerable.Range(1, Groups).Select(group => new Chain(writer, new GroupId((ulong)group), Entries))];
+            Chain[] chains =
+            [
+                .. Enumerable.Range(1, Groups).Select(group => new Chain(writer, new GroupId((ulong)group), Entries)),
+            ];
             Parallel.ForEach(chains, chain => chain.Start());
-            await Task.WhenAll(chains.Select(chain => chain.Done.Task)).WaitAsync(Patience, TestContext.Current.CancellationToken);
+            await Task.WhenAll(chains.Select(chain => chain.Done.Task))
+                .WaitAsync(Patience, TestContext.Current.CancellationToken);
         }
 
         using WriteAheadLog again = WriteAheadLog.Open(_disk, options);

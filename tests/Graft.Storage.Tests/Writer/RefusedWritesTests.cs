@@ -43,7 +43,10 @@ public sealed class RefusedWritesTests
 
         disk.Crash(CrashMode.LoseAll);
         using WriteAheadLog again = Open(disk);
-        Assert.Equal([EntryId.Of(1, last + 1), EntryId.Of(1, last + 2)], again.ReadAll(G, last + 1, last + 2).Select(entry => entry.Id));
+        Assert.Equal(
+            [EntryId.Of(1, last + 1), EntryId.Of(1, last + 2)],
+            again.ReadAll(G, last + 1, last + 2).Select(entry => entry.Id)
+        );
         Assert.Equal(new Term(6), again.Recovery.Groups.Single(group => group.Id == H).HardState.Term);
     }
 
@@ -111,8 +114,15 @@ public sealed class RefusedWritesTests
     public void A_compaction_combined_with_other_changes_waits()
     {
         _refused.Note(Commands(11));
-        foreach (Action<LogWrite> besides in (Action<LogWrite>[])
-            [w => w.HardState = new HardState(new Term(2), null, default), w => w.IsReset = true, w => w.TruncateAfter = new LogIndex(6), w => w.ForgetsLoss = true])
+        foreach (
+            Action<LogWrite> besides in (Action<LogWrite>[])
+                [
+                    w => w.HardState = new HardState(new Term(2), null, default),
+                    w => w.IsReset = true,
+                    w => w.TruncateAfter = new LogIndex(6),
+                    w => w.ForgetsLoss = true,
+                ]
+        )
         {
             LogWrite write = Compaction(G, 1, 5);
             besides(write);

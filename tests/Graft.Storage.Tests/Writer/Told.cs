@@ -56,9 +56,7 @@ internal sealed class Told : ILogCompletion
     {
         lock (_gate)
         {
-            while (read() < count && Monitor.Wait(_gate, patience))
-            {
-            }
+            while (read() < count && Monitor.Wait(_gate, patience)) { }
 
             return read();
         }

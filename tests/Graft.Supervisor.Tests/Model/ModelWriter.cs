@@ -175,8 +175,7 @@ internal sealed class ModelWriter
             }
 
             yield return true;
-        }
-        while (isInterrupted);
+        } while (isInterrupted);
 
         Call = null;
     }

@@ -46,7 +46,8 @@ internal sealed class DatabaseCopy
         Assert.Equal(_pages.Count * (long)PageSize, file.Length);
         int[] different =
         [
-            .. Enumerable.Range(0, _pages.Count)
+            .. Enumerable
+                .Range(0, _pages.Count)
                 .Where(page => !_pages[page].AsSpan().SequenceEqual(file.AsSpan(page * PageSize, PageSize)))
                 .Select(page => page + 1),
         ];

@@ -30,7 +30,8 @@ public sealed class ExecTests : IDisposable
             "-c",
             "read line; echo \"$line, $WHO, $1, $(pwd)\"; echo wrong >&2; exit 3",
             "sh",
-            "a  b");
+            "a  b"
+        );
 
         typed.Type("typed");
 
@@ -43,12 +44,17 @@ public sealed class ExecTests : IDisposable
     public void A_commands_writes_are_replicated()
     {
         int before = _node.Commits;
-        using TypedLine typed = Type("exec $GRAFT \"$@\"", "python3", "-c", """
+        using TypedLine typed = Type(
+            "exec $GRAFT \"$@\"",
+            "python3",
+            "-c",
+            """
             import sqlite3
             c = sqlite3.connect("app.db", timeout=20)
             c.execute("insert into t values('second')")
             c.commit()
-            """);
+            """
+        );
 
         Assert.Equal(0, typed.WaitForExitCode());
 
@@ -72,7 +78,9 @@ public sealed class ExecTests : IDisposable
     [Fact]
     public void Input_and_output_can_be_sockets_as_cron_and_systemd_have_them()
     {
-        using TypedLine typed = Type("exec python3 -c \"$1\" $GRAFT sh -c 'read line; echo \"got $line\" >&2'", """
+        using TypedLine typed = Type(
+            "exec python3 -c \"$1\" $GRAFT sh -c 'read line; echo \"got $line\" >&2'",
+            """
             import socket, subprocess, sys
             ours, theirs = socket.socketpair()
             command = subprocess.Popen(sys.argv[1:], stdin=theirs, stdout=theirs, stderr=theirs)
@@ -80,7 +88,8 @@ public sealed class ExecTests : IDisposable
             ours.sendall(b"it\n")
             print(ours.makefile().read(), end="")
             sys.exit(command.wait())
-            """);
+            """
+        );
 
         Assert.Equal(0, typed.WaitForExitCode());
 
@@ -167,12 +176,14 @@ public sealed class ExecTests : IDisposable
     private TypedLine Type(string line, params string[] words) => new(_node, _folder.Folder, line, words);
 
     // Returns the supervisor's locks, which keep each database open in WAL mode.
-    private string ReadLocks() => string.Join(
-        '\n',
-        File.ReadLines("/proc/locks")
-            .Where(line => line.Contains($" {_node.SupervisorId} ", StringComparison.Ordinal))
-            .Select(static line => line[(line.IndexOf(':', StringComparison.Ordinal) + 1)..])
-            .Order());
+    private string ReadLocks() =>
+        string.Join(
+            '\n',
+            File.ReadLines("/proc/locks")
+                .Where(line => line.Contains($" {_node.SupervisorId} ", StringComparison.Ordinal))
+                .Select(static line => line[(line.IndexOf(':', StringComparison.Ordinal) + 1)..])
+                .Order()
+        );
 
     private void End()
     {

@@ -52,7 +52,8 @@ public sealed class ExecUserTests : IDisposable
     {
         byte[][] joined = ProgramVariables.Join(
             Read("HOME=/root", "LANG=C", "TERM=vt100", "XDG_RUNTIME_DIR=/run/user/0"),
-            Read("HOME=/var/www", "LANG=de", "SETTING=a=b"));
+            Read("HOME=/var/www", "LANG=de", "SETTING=a=b")
+        );
 
         Assert.Equal(["LANG=C", "TERM=vt100", "HOME=/var/www", "SETTING=a=b"], joined.Select(Encoding.UTF8.GetString));
     }

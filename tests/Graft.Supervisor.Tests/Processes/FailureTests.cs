@@ -50,7 +50,10 @@ public sealed class FailureTests : IDisposable
     [Fact]
     public void A_commit_whose_process_dies_before_the_decision_is_undone_when_others_write()
     {
-        using NodeDouble node = _folder.Start("python3", "-c", """
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
             import os, signal, sqlite3, sys
             def connect(): return sqlite3.connect("app.db", timeout=60, isolation_level=None)
             connect().execute("create table t(a)")
@@ -67,7 +70,8 @@ public sealed class FailureTests : IDisposable
             c = connect()
             c.execute("insert into t values('kept')")
             print(c.execute("select * from t").fetchall())
-            """);
+            """
+        );
         node.WaitFor(() => node.Output == "ready\n");
         node.Hold(true);
         node.Type("begin");
@@ -95,7 +99,10 @@ public sealed class FailureTests : IDisposable
     // Returns how many processes the program had started. All of them must have been killed.
     private int RunUntilLeaseExpires()
     {
-        using NodeDouble node = _folder.Start("python3", "-c", """
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
             import os, signal
             signal.signal(signal.SIGTERM, signal.SIG_IGN)
             for _ in range(3):
@@ -106,7 +113,8 @@ public sealed class FailureTests : IDisposable
                     break
             os.write(1, b"%d\n" % os.getpid())
             signal.pause()
-            """);
+            """
+        );
 
         Assert.Equal(128 + 9, node.WaitForExit());
 
@@ -127,7 +135,10 @@ public sealed class FailureTests : IDisposable
             _folder.Restore();
         }
 
-        using NodeDouble last = _folder.Start("python3", "-c", """
+        using NodeDouble last = _folder.Start(
+            "python3",
+            "-c",
+            """
             import os
             def command(process):
                 try: return open("/proc/%s/cmdline" % process).read()
@@ -138,7 +149,8 @@ public sealed class FailureTests : IDisposable
             # In two parts, or this program would find itself.
             found = [each for each in os.listdir("/proc") if each.isdigit() and "O_APP" + "END" in command(each)]
             print([each for each in found if folder(each) == os.getcwd()])
-            """);
+            """
+        );
 
         Assert.Equal(0, last.WaitForExit());
         Assert.Equal("[]\n", last.Output);
@@ -159,7 +171,10 @@ public sealed class FailureTests : IDisposable
     [Fact]
     public void An_abandoned_commit_is_undone_even_if_no_write_follows()
     {
-        using NodeDouble node = _folder.Start("python3", "-c", """
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
             import os, signal, sqlite3, sys
             def connect(): return sqlite3.connect("app.db", timeout=60, isolation_level=None)
             connect().execute("create table t(a)")
@@ -172,7 +187,8 @@ public sealed class FailureTests : IDisposable
             os.kill(child, signal.SIGKILL)
             os.wait()
             print(os.getpid(), connect().execute("select * from t").fetchall())
-            """);
+            """
+        );
         node.WaitFor(() => node.Output == "ready\n");
         node.Hold(true);
         node.Type("begin");
@@ -190,14 +206,18 @@ public sealed class FailureTests : IDisposable
     [Fact]
     public void The_node_is_notified_of_the_exit_even_if_it_reads_late()
     {
-        using NodeDouble node = _folder.Start("python3", "-c", """
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
             import os, sqlite3, sys
             c = sqlite3.connect("app.db", isolation_level=None)
             c.execute("create table t(a)")
             print(os.getpid(), flush=True)
             sys.stdin.readline()
             c.execute("insert into t values(randomblob(20000000))")
-            """);
+            """
+        );
         node.WaitFor(() => node.Output.EndsWith('\n'));
         node.Read(false);
         node.Type("go on");
@@ -239,19 +259,29 @@ public sealed class FailureTests : IDisposable
     [Fact]
     public void A_leftover_WAL_is_included_in_the_first_commit()
     {
-        using (NodeDouble first = _folder.Start("python3", "-c", """
-            import sqlite3
-            sqlite3.connect("app.db", isolation_level=None).execute("create table t(a)")
-            """))
+        using (
+            NodeDouble first = _folder.Start(
+                "python3",
+                "-c",
+                """
+                import sqlite3
+                sqlite3.connect("app.db", isolation_level=None).execute("create table t(a)")
+                """
+            )
+        )
         {
             Assert.Equal(0, first.WaitForExit());
         }
 
-        _folder.Type("python3", "-c", """
+        _folder.Type(
+            "python3",
+            "-c",
+            """
             import os, sqlite3
             sqlite3.connect("app.db", isolation_level=None).execute("insert into t values('outside')")
             os._exit(0)
-            """);
+            """
+        );
         using NodeDouble node = _folder.Start("true");
 
         Assert.Equal(0, node.WaitForExit());

@@ -12,7 +12,10 @@ public sealed class FoundTests : IDisposable
     [Fact]
     public void Unreplicated_databases_and_folders_are_reported_once_and_temp_files_are_not()
     {
-        using NodeDouble node = _folder.Start("python3", "-c", """
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
             import os, sqlite3, sys, tempfile
             c = sqlite3.connect("app.db")
             c.execute("create table t(a)")
@@ -34,7 +37,8 @@ public sealed class FoundTests : IDisposable
             late = sqlite3.connect("late.db")
             late.execute("create table t(a)")
             sys.stdin.read()
-            """);
+            """
+        );
         node.WaitFor(() => node.Found.Count == 2);
 
         node.Type("go on");
@@ -46,7 +50,8 @@ public sealed class FoundTests : IDisposable
                 (Finding.OtherFolder, Path.Join(_folder.Folder, "uploads")),
                 (Finding.OtherDatabase, Path.Join(_folder.Folder, "late.db")),
             ],
-            node.Found);
+            node.Found
+        );
         node.EndInput();
         Assert.Equal(0, node.WaitForExit());
     }
@@ -58,7 +63,8 @@ public sealed class FoundTests : IDisposable
         node.Ask("create table t(a)");
 
         using Process outside = Process.Start(
-            new ProcessStartInfo("sh", ["-c", "exec sleep 1000 3>> app.db"]) { WorkingDirectory = _folder.Folder })!;
+            new ProcessStartInfo("sh", ["-c", "exec sleep 1000 3>> app.db"]) { WorkingDirectory = _folder.Folder }
+        )!;
 
         node.WaitFor(() => node.Found.Count > 0);
         outside.Kill();

@@ -33,8 +33,13 @@ internal sealed class NodeDouble : IDisposable
     /// <param name="lease">How long the run may last. If zero, the application doesn't start.</param>
     /// <param name="user">The user to run the supervisor as, if the tests run as root.</param>
     internal NodeDouble(
-        string folder, string[] databases, Dictionary<string, DatabaseCopy> copies, string[] command, TimeSpan lease,
-        string? user = null)
+        string folder,
+        string[] databases,
+        Dictionary<string, DatabaseCopy> copies,
+        string[] command,
+        TimeSpan lease,
+        string? user = null
+    )
     {
         string path = Path.Join(folder, "node.sock");
         File.Delete(path);
@@ -46,18 +51,28 @@ internal sealed class NodeDouble : IDisposable
         string[] arguments =
         [
             .. user is null ? (string[])[] : ["-u", user, "--", "dotnet"],
-            Path.Join(AppContext.BaseDirectory, "Graft.SupervisorProcess.dll"), "--node", path, "--run", "7",
-            "--home", folder, .. isWhole ? (string[])["--whole"] : [],
-            .. databases.SelectMany(name => (string[])["--database", name]), "--", .. command,
+            Path.Join(AppContext.BaseDirectory, "Graft.SupervisorProcess.dll"),
+            "--node",
+            path,
+            "--run",
+            "7",
+            "--home",
+            folder,
+            .. isWhole ? (string[])["--whole"] : [],
+            .. databases.SelectMany(name => (string[])["--database", name]),
+            "--",
+            .. command,
         ];
-        _process = Process.Start(new ProcessStartInfo(user is null ? "dotnet" : "runuser", arguments)
-        {
-            WorkingDirectory = folder,
-            UseShellExecute = false,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
+        _process = Process.Start(
+            new ProcessStartInfo(user is null ? "dotnet" : "runuser", arguments)
+            {
+                WorkingDirectory = folder,
+                UseShellExecute = false,
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
+        )!;
         _process.OutputDataReceived += (_, line) => Append(_output, line.Data);
         _process.ErrorDataReceived += (_, line) => Append(_errors, line.Data);
         _process.BeginOutputReadLine();
@@ -196,15 +211,17 @@ internal sealed class NodeDouble : IDisposable
     internal void WaitFor(Func<bool> condition) =>
         Assert.True(
             SpinWait.SpinUntil(condition, HangLimit.Duration),
-            $"It didn't happen. {Output} {Errors} {string.Join("; ", Found)}");
+            $"It didn't happen. {Output} {Errors} {string.Join("; ", Found)}"
+        );
 
-    internal void WaitForLog(string line) => WaitFor(() =>
-    {
-        lock (_lock)
+    internal void WaitForLog(string line) =>
+        WaitFor(() =>
         {
-            return Log.Exists(each => each.StartsWith(line, StringComparison.Ordinal));
-        }
-    });
+            lock (_lock)
+            {
+                return Log.Exists(each => each.StartsWith(line, StringComparison.Ordinal));
+            }
+        });
 
     /// <summary>Passes the connection of a <c>graft exec</c> process to the supervisor.</summary>
     internal void Execute(Socket connection)

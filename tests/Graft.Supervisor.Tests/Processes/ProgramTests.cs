@@ -12,7 +12,10 @@ public sealed class ProgramTests : IDisposable
     [Fact]
     public void An_unchanged_program_has_its_commits_on_the_node_and_its_output_and_exit_code_pass_through()
     {
-        using NodeDouble node = _folder.Start("python3", "-c", """
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
             import sqlite3, sys
             c = sqlite3.connect("app.db")
             c.execute("create table t(a)")
@@ -22,7 +25,8 @@ public sealed class ProgramTests : IDisposable
             print(c.execute("select count(*) from t").fetchone()[0])
             print("an error", file=sys.stderr)
             sys.exit(3)
-            """);
+            """
+        );
 
         Assert.Equal(3, node.WaitForExit());
 
@@ -49,7 +53,11 @@ public sealed class ProgramTests : IDisposable
     {
         File.WriteAllText(Path.Join(_folder.Folder, "mixed.py"), Writers.Mixed);
         using NodeDouble node = _folder.StartWith(
-            ["app.db", "second.db"], "sh", "-c", "for i in 1 2 3; do python3 mixed.py $i & done; wait");
+            ["app.db", "second.db"],
+            "sh",
+            "-c",
+            "for i in 1 2 3; do python3 mixed.py $i & done; wait"
+        );
 
         Assert.Equal(0, node.WaitForExit());
 
@@ -60,11 +68,15 @@ public sealed class ProgramTests : IDisposable
     [Fact]
     public void A_new_database_can_be_read_by_those_who_can_read_one_that_SQLite_makes()
     {
-        using NodeDouble node = _folder.Start("python3", "-c", """
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
             import os, sqlite3
             sqlite3.connect("other.db").execute("create table t(a)")
             print(len({os.stat(name).st_mode for name in ("other.db", "app.db", "app.db-wal", "app.db-shm")}))
-            """);
+            """
+        );
 
         Assert.Equal(0, node.WaitForExit());
 
@@ -76,10 +88,14 @@ public sealed class ProgramTests : IDisposable
     {
         Directory.CreateDirectory(Path.Join(_folder.Folder, "shared"));
         File.CreateSymbolicLink(_folder.Database, "shared/real.db");
-        using NodeDouble node = _folder.Start("python3", "-c", """
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
             import sqlite3
             sqlite3.connect("app.db", isolation_level=None).execute("create table t(a)")
-            """);
+            """
+        );
 
         Assert.Equal(0, node.WaitForExit());
 
@@ -95,14 +111,20 @@ public sealed class ProgramTests : IDisposable
         Assert.Equal(127, node.WaitForExit());
 
         Assert.StartsWith(
-            "graft: no-such-program is in none of the folders of PATH: ", node.Errors, StringComparison.Ordinal);
+            "graft: no-such-program is in none of the folders of PATH: ",
+            node.Errors,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void A_signal_reaches_the_program_and_is_its_exit_code()
     {
         using NodeDouble node = _folder.Start(
-            "sh", "-c", "trap 'echo heard; kill -9 $$' USR1; echo ready; while :; do sleep 0.1; done");
+            "sh",
+            "-c",
+            "trap 'echo heard; kill -9 $$' USR1; echo ready; while :; do sleep 0.1; done"
+        );
         node.WaitFor(() => node.Output == "ready\n");
 
         node.Send(NodeMessage.Signal, 0, 10);

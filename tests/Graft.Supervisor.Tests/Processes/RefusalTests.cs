@@ -31,7 +31,10 @@ public sealed class RefusalTests : IDisposable
     [Fact]
     public void No_file_of_a_database_can_be_cut_below_its_commits_except_by_a_checkpoint()
     {
-        using NodeDouble node = _folder.Start("python3", "-c", """
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
             import sqlite3, subprocess, sys
             c = sqlite3.connect("app.db", isolation_level=None)
             c.execute("pragma wal_autocheckpoint=0")
@@ -49,7 +52,8 @@ public sealed class RefusalTests : IDisposable
                 print(subprocess.run([sys.executable, "-c", cut, who], stderr=subprocess.DEVNULL).returncode)
             print(c.execute("select length(a) from t").fetchall())
             print(c.execute("pragma wal_checkpoint(truncate)").fetchall())
-            """);
+            """
+        );
 
         Assert.Equal(0, node.WaitForExit());
 
@@ -79,7 +83,8 @@ public sealed class RefusalTests : IDisposable
     public void Other_files_can_be_replaced_deleted_and_emptied()
     {
         using NodeDouble node = Start(
-            "cp other.db new.db && mv new.db newer.db && : > newer.db && rm newer.db && rm link.db; ls");
+            "cp other.db new.db && mv new.db newer.db && : > newer.db && rm newer.db && rm link.db; ls"
+        );
 
         Assert.Equal(0, node.WaitForExit());
 

@@ -22,15 +22,17 @@ internal sealed class TypedLine : IDisposable
         listener.Bind(new UnixDomainSocketEndPoint(_socket));
         OpenToAll(_socket);
         listener.Listen();
-        _shell = Process.Start(new ProcessStartInfo("sh", ["-c", line, "sh", .. words])
-        {
-            WorkingDirectory = directory,
-            UseShellExecute = false,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            Environment = { ["WHO"] = "the client", ["GRAFT"] = $"dotnet {tool} exec {_socket} --" },
-        })!;
+        _shell = Process.Start(
+            new ProcessStartInfo("sh", ["-c", line, "sh", .. words])
+            {
+                WorkingDirectory = directory,
+                UseShellExecute = false,
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+                Environment = { ["WHO"] = "the client", ["GRAFT"] = $"dotnet {tool} exec {_socket} --" },
+            }
+        )!;
         Assert.True(listener.Poll(HangLimit.Duration, SelectMode.SelectRead), "It didn't connect.");
         using Socket connection = listener.Accept();
         node.Execute(connection);

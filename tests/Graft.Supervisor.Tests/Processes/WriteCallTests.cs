@@ -105,10 +105,13 @@ public sealed class WriteCallTests : IDisposable
 
     private readonly ProgramFolder _folder = new();
 
-    public WriteCallTests() => Assert.SkipUnless(
-        OperatingSystem.IsLinux() && RuntimeInformation.OSArchitecture == Architecture.X64
-            && Environment.OSVersion.Version >= new Version(5, 9),
-        "These tests need Linux 5.9 on x64.");
+    public WriteCallTests() =>
+        Assert.SkipUnless(
+            OperatingSystem.IsLinux()
+                && RuntimeInformation.OSArchitecture == Architecture.X64
+                && Environment.OSVersion.Version >= new Version(5, 9),
+            "These tests need Linux 5.9 on x64."
+        );
 
     public void Dispose() => _folder.Dispose();
 
@@ -149,7 +152,10 @@ public sealed class WriteCallTests : IDisposable
     [Fact]
     public void Many_connections_in_many_threads_keep_their_own_descriptors_and_locks()
     {
-        using NodeDouble node = _folder.Start("python3", "-c", """
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
             import sqlite3, threading
             def connect(): return sqlite3.connect("app.db", timeout=60, isolation_level=None)
             connect().execute("create table t(a)")
@@ -164,7 +170,8 @@ public sealed class WriteCallTests : IDisposable
             for thread in threads: thread.start()
             for thread in threads: thread.join()
             print(connect().execute("select count(*) from t").fetchall())
-            """);
+            """
+        );
 
         Assert.Equal((0, "[(200,)]\n", ""), (node.WaitForExit(), node.Output, node.Errors));
 
@@ -217,7 +224,10 @@ public sealed class WriteCallTests : IDisposable
     public void A_database_can_be_opened_for_appending_but_not_appended_to()
     {
         using NodeDouble node = _folder.Start(
-            "sh", "-c", ": >> app.db && echo opened; echo junk >> app.db || echo failed; echo x >> log; cat log");
+            "sh",
+            "-c",
+            ": >> app.db && echo opened; echo junk >> app.db || echo failed; echo x >> log; cat log"
+        );
 
         Assert.Equal((0, "opened\nfailed\nx\n"), (node.WaitForExit(), node.Output));
 
@@ -229,10 +239,14 @@ public sealed class WriteCallTests : IDisposable
     {
         Directory.CreateDirectory(Path.Join(_folder.Folder, "shared/data"));
         File.CreateSymbolicLink(_folder.Database, "shared/data/real.db");
-        using NodeDouble node = _folder.Start("sh", "-c", """
+        using NodeDouble node = _folder.Start(
+            "sh",
+            "-c",
+            """
             mv shared old || echo 1; mv shared/data shared/old || echo 2; rm app.db || echo 3
             mkdir shared/a && mv shared/a shared/b && rm -r shared/b && echo 4
-            """);
+            """
+        );
 
         Assert.Equal((0, "1\n2\n3\n4\n"), (node.WaitForExit(), node.Output));
     }
@@ -261,7 +275,10 @@ public sealed class WriteCallTests : IDisposable
     [Fact]
     public void Opening_a_database_returns_that_file_while_the_supervisor_receives_signals()
     {
-        using NodeDouble node = _folder.Start("python3", "-c", """
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
             import os, signal
             supervisor = os.getppid()
             signal.signal(signal.SIGUSR1, signal.SIG_IGN)
@@ -277,7 +294,8 @@ public sealed class WriteCallTests : IDisposable
             os.kill(sender, signal.SIGKILL)
             os.wait()
             print(wrong)
-            """);
+            """
+        );
 
         Assert.Equal((0, "0\n", ""), (node.WaitForExit(), node.Output, node.Errors));
     }
@@ -285,13 +303,17 @@ public sealed class WriteCallTests : IDisposable
     [Fact]
     public void Asynchronous_IO_and_the_x32_ABI_are_unavailable()
     {
-        using NodeDouble node = _folder.Start("python3", "-c", """
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
             import ctypes, errno
             libc = ctypes.CDLL(None, use_errno=True)
             for number in 206, 425, 426, 427, 0x40000000 + 18:
                 libc.syscall(number, -1, 0, 0, 0, 0, 0)
                 print(errno.errorcode[ctypes.get_errno()], end=" ")
-            """);
+            """
+        );
 
         Assert.Equal(0, node.WaitForExit());
 

@@ -12,7 +12,12 @@ internal sealed class ApplierHarness : IApplierHost
     private readonly WorldContext _world;
     private readonly Action _endTimers;
 
-    internal ApplierHarness(WorldContext world, IStateMachine machine, MachineContext? context = null, ApplyCrashMarker? note = null)
+    internal ApplierHarness(
+        WorldContext world,
+        IStateMachine machine,
+        MachineContext? context = null,
+        ApplyCrashMarker? note = null
+    )
     {
         _world = world;
         var deadlines = new DeadlineQueue(new NodeClock(world.Time));
@@ -40,7 +45,8 @@ internal sealed class ApplierHarness : IApplierHost
     /// <summary>Simulates a process crash by stopping the applier's timers.</summary>
     internal void Kill() => _endTimers();
 
-    internal async Task OpenAsync() => await _world.UntilAsync(() => Position is not null || Halted is not null, "it's open");
+    internal async Task OpenAsync() =>
+        await _world.UntilAsync(() => Position is not null || Halted is not null, "it's open");
 
     /// <summary>
     /// Applies the entries after the last applied one, in batches whose sizes come from the callback.

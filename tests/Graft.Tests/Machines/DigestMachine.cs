@@ -9,7 +9,8 @@ internal sealed class DigestMachine(TestMachine machine) : IStateMachine, IDiges
 
     public ValueTask ApplyAsync(CommandBatch batch) => machine.ApplyAsync(batch);
 
-    public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) => machine.QueryAsync(query, cancellation);
+    public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
+        machine.QueryAsync(query, cancellation);
 
     public ValueTask<IStateImage> CaptureAsync() => machine.CaptureAsync();
 
@@ -20,6 +21,8 @@ internal sealed class DigestMachine(TestMachine machine) : IStateMachine, IDiges
         Digests++;
         return Digests % 2 == 0
             ? StateDigest.Of(await CaptureAsync())
-            : StateDigest.Of(StateDigest.Of(Encoding.UTF8.GetBytes(string.Concat(machine.Applied.Select(line => line + "\n")))));
+            : StateDigest.Of(
+                StateDigest.Of(Encoding.UTF8.GetBytes(string.Concat(machine.Applied.Select(line => line + "\n"))))
+            );
     }
 }

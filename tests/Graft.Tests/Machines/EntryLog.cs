@@ -24,7 +24,8 @@ internal static class EntryLog
             clock += (long)random.NextBelow(200);
             bool opens = index == 1 || random.Chance(10);
             ulong session = sessions[random.Next(Math.Max(0, sessions.Count - 4), sessions.Count - 1)];
-            WriteForm form = opens ? WriteForm.OpenSession
+            WriteForm form =
+                opens ? WriteForm.OpenSession
                 : random.Chance(30) ? WriteForm.Fence
                 : random.Chance(10) ? WriteForm.CloseSession
                 : random.Chance(20) ? WriteForm.KeepAlive
@@ -44,11 +45,21 @@ internal static class EntryLog
             }
 
             var envelope = new EntryEnvelope(
-                form, (long)random.NextBelow(1000), random.NextUInt64(), isNumbered ? session : 0, sequence, random.Chance(50) ? Math.Max(sequence, 3) - 3 : 0, clock);
+                form,
+                (long)random.NextBelow(1000),
+                random.NextUInt64(),
+                isNumbered ? session : 0,
+                sequence,
+                random.Chance(50) ? Math.Max(sequence, 3) - 3 : 0,
+                clock
+            );
             byte[] command = form switch
             {
                 WriteForm.OpenSession => BitConverter.GetBytes((long)random.NextBelow(20_000)),
-                WriteForm.Announce => AddressBook.Encode(new NodeId(random.NextBelow(5)), random.Chance(300) ? "" : "host:1"),
+                WriteForm.Announce => AddressBook.Encode(
+                    new NodeId(random.NextBelow(5)),
+                    random.Chance(300) ? "" : "host:1"
+                ),
                 _ => Encoding.UTF8.GetBytes($"c{index}"),
             };
             if (opens)
@@ -56,22 +67,41 @@ internal static class EntryLog
                 sessions.Add(index);
             }
 
-            log[index - 1] = random.Chance(20) && !opens
-                ? StoredEntry.Born(EntryId.Of(1, index), EntryKind.NoOp, default)
-                : Born(index, envelope, command);
+            log[index - 1] =
+                random.Chance(20) && !opens
+                    ? StoredEntry.Born(EntryId.Of(1, index), EntryKind.NoOp, default)
+                    : Born(index, envelope, command);
         }
 
         return log;
     }
 
-    internal static StoredEntry Command(ulong index, string command, ulong session = 0, ulong sequence = 0, long clock = 0) =>
-        Born(index, new EntryEnvelope(WriteForm.Command, (long)index, index, session, sequence, 0, clock), Encoding.UTF8.GetBytes(command));
+    internal static StoredEntry Command(
+        ulong index,
+        string command,
+        ulong session = 0,
+        ulong sequence = 0,
+        long clock = 0
+    ) =>
+        Born(
+            index,
+            new EntryEnvelope(WriteForm.Command, (long)index, index, session, sequence, 0, clock),
+            Encoding.UTF8.GetBytes(command)
+        );
 
     internal static StoredEntry OpenSession(ulong index, long lifetime) =>
-        Born(index, new EntryEnvelope(WriteForm.OpenSession, (long)index, index, 0, 0, 0, 0), BitConverter.GetBytes(lifetime));
+        Born(
+            index,
+            new EntryEnvelope(WriteForm.OpenSession, (long)index, index, 0, 0, 0, 0),
+            BitConverter.GetBytes(lifetime)
+        );
 
     internal static StoredEntry Skip(ulong index, ulong entry) =>
-        Born(index, new EntryEnvelope(WriteForm.SkipEntry, (long)index, index, 0, 0, 0, 0), new SkipCommand(new LogIndex(entry)).Encode());
+        Born(
+            index,
+            new EntryEnvelope(WriteForm.SkipEntry, (long)index, index, 0, 0, 0, 0),
+            new SkipCommand(new LogIndex(entry)).Encode()
+        );
 
     private static StoredEntry Born(ulong index, in EntryEnvelope envelope, byte[] command)
     {

@@ -6,7 +6,8 @@ namespace Graft.Tests.Machines;
 /// <param name="machine">Applies the other commands.</param>
 /// <param name="isLethal">Selects the commands that crash.</param>
 /// <param name="end">An optional callback invoked at the crash.</param>
-internal sealed class MortalMachine(TestMachine machine, Func<string, bool> isLethal, Action? end = null) : IStateMachine
+internal sealed class MortalMachine(TestMachine machine, Func<string, bool> isLethal, Action? end = null)
+    : IStateMachine
 {
     internal bool IsDead { get; private set; }
 
@@ -25,7 +26,8 @@ internal sealed class MortalMachine(TestMachine machine, Func<string, bool> isLe
         await machine.ApplyAsync(batch);
     }
 
-    public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) => machine.QueryAsync(query, cancellation);
+    public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
+        machine.QueryAsync(query, cancellation);
 
     public ValueTask<IStateImage> CaptureAsync() => machine.CaptureAsync();
 

@@ -36,7 +36,8 @@ internal sealed class TestDiskMachine(TestStateDisk disk) : IDiskStateMachine, I
 
     public bool IsDiskFull { get; set; }
 
-    public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) => !isDiskFull || command.Span.StartsWith("delete"u8);
+    public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>
+        !isDiskFull || command.Span.StartsWith("delete"u8);
 
     public bool QueriesRunBeside => QueryGate is not null;
 
@@ -47,7 +48,10 @@ internal sealed class TestDiskMachine(TestStateDisk disk) : IDiskStateMachine, I
     public ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
     {
         _working = disk.Committed.Lines;
-        IReadOnlyList<StateRow> rows = [.. disk.Committed.Rows.Select(row => new StateRow(Convert.FromHexString(row.Key), row.Value))];
+        IReadOnlyList<StateRow> rows =
+        [
+            .. disk.Committed.Rows.Select(row => new StateRow(Convert.FromHexString(row.Key), row.Value)),
+        ];
         return ValueTask.FromResult(rows);
     }
 
@@ -82,9 +86,17 @@ internal sealed class TestDiskMachine(TestStateDisk disk) : IDiskStateMachine, I
         }
 
         Assert.Equal(_isReplacing, commit.ReplacesRows);
-        Assert.True(commit.Applied.Index.Value > disk.Committed.Index, $"{commit.Applied} behind {disk.Committed.Index}");
-        Assert.Equal(commit.Rows.Select(row => Convert.ToHexString(row.Key.Span)).Order(StringComparer.Ordinal), commit.Rows.Select(row => Convert.ToHexString(row.Key.Span)));
-        ImmutableSortedDictionary<string, byte[]> rows = commit.ReplacesRows ? TestStateDisk.Content.Empty.Rows : disk.Committed.Rows;
+        Assert.True(
+            commit.Applied.Index.Value > disk.Committed.Index,
+            $"{commit.Applied} behind {disk.Committed.Index}"
+        );
+        Assert.Equal(
+            commit.Rows.Select(row => Convert.ToHexString(row.Key.Span)).Order(StringComparer.Ordinal),
+            commit.Rows.Select(row => Convert.ToHexString(row.Key.Span))
+        );
+        ImmutableSortedDictionary<string, byte[]> rows = commit.ReplacesRows
+            ? TestStateDisk.Content.Empty.Rows
+            : disk.Committed.Rows;
         foreach (StateRow row in commit.Rows)
         {
             string key = Convert.ToHexString(row.Key.Span);
@@ -144,8 +156,6 @@ internal sealed class TestDiskMachine(TestStateDisk disk) : IDiskStateMachine, I
             return default;
         }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

@@ -75,9 +75,10 @@ internal sealed class TestProgramHost : IProgramHost
             return default;
         }
 
-        public ValueTask<ReadOnlyMemory<byte>> ReadLineAsync(CancellationToken cancellation) => host.IsLate()
-            ? throw new ExternalProgramException($"{host} didn't answer in time.") { IsLate = true }
-            : _answers.TryDequeue(out string? line) ? ValueTask.FromResult<ReadOnlyMemory<byte>>(Encoding.UTF8.GetBytes(line))
+        public ValueTask<ReadOnlyMemory<byte>> ReadLineAsync(CancellationToken cancellation) =>
+            host.IsLate() ? throw new ExternalProgramException($"{host} didn't answer in time.") { IsLate = true }
+            : _answers.TryDequeue(out string? line)
+                ? ValueTask.FromResult<ReadOnlyMemory<byte>>(Encoding.UTF8.GetBytes(line))
             : throw new ExternalProgramException($"{host} has ended, and its state with it.");
 
         public void Kill() => _answers.Clear();

@@ -7,12 +7,21 @@ namespace Graft.Tests.Machines;
 /// </summary>
 internal sealed class TestStateDisk
 {
-    internal sealed record Content(ImmutableList<string> Lines, ImmutableSortedDictionary<string, byte[]> Rows, ulong Index)
+    internal sealed record Content(
+        ImmutableList<string> Lines,
+        ImmutableSortedDictionary<string, byte[]> Rows,
+        ulong Index
+    )
     {
-        internal static Content Empty { get; } = new([], ImmutableSortedDictionary.Create<string, byte[]>(StringComparer.Ordinal), 0);
+        internal static Content Empty { get; } =
+            new([], ImmutableSortedDictionary.Create<string, byte[]>(StringComparer.Ordinal), 0);
 
         /// <summary>The node's rows except the log position, which can differ between equal states.</summary>
-        internal string Sessions => string.Join('\n', Rows.Where(row => row.Key != "01").Select(row => $"{row.Key} {Convert.ToHexString(row.Value)}"));
+        internal string Sessions =>
+            string.Join(
+                '\n',
+                Rows.Where(row => row.Key != "01").Select(row => $"{row.Key} {Convert.ToHexString(row.Value)}")
+            );
     }
 
     internal Content Committed { get; set; } = Content.Empty;

@@ -20,7 +20,11 @@ public sealed class OperationsPagesTests
         {
             if (instrument.Meter.Name == NodeMeters.MeterName && instrument.Meter.Tags!.Single().Value is "n987654321")
             {
-                string kind = instrument.GetType().Name.Split('`')[0].Replace("Observable", "", StringComparison.Ordinal).ToLowerInvariant();
+                string kind = instrument
+                    .GetType()
+                    .Name.Split('`')[0]
+                    .Replace("Observable", "", StringComparison.Ordinal)
+                    .ToLowerInvariant();
                 instruments.Add($"| `{instrument.Name}` | {kind} | `{instrument.Unit}` | {instrument.Description} |");
             }
         };
@@ -35,12 +39,17 @@ public sealed class OperationsPagesTests
         string[] events =
         [
             .. from type in typeof(GraftNode).Assembly.GetTypes()
-               from method in type.GetMethods(BindingFlags.Static | BindingFlags.NonPublic | BindingFlags.DeclaredOnly)
-               let message = method.GetCustomAttribute<LoggerMessageAttribute>()
-               where message is not null
-               select $"{message.EventId.ToString(CultureInfo.InvariantCulture)} {message.Level}",
+            from method in type.GetMethods(BindingFlags.Static | BindingFlags.NonPublic | BindingFlags.DeclaredOnly)
+            let message = method.GetCustomAttribute<LoggerMessageAttribute>()
+            where message is not null
+            select $"{message.EventId.ToString(CultureInfo.InvariantCulture)} {message.Level}",
         ];
-        string[] rows = [.. Rows("events.md", "| 1").Select(row => row.Split('|')).Select(cells => $"{cells[1].Trim()} {cells[2].Trim()}")];
+        string[] rows =
+        [
+            .. Rows("events.md", "| 1")
+                .Select(row => row.Split('|'))
+                .Select(cells => $"{cells[1].Trim()} {cells[2].Trim()}"),
+        ];
 
         Assert.NotEmpty(events);
         Assert.Equal(Sorted(events), Sorted(rows));
@@ -50,5 +59,6 @@ public sealed class OperationsPagesTests
     private static string[] Sorted(IEnumerable<string> lines) => [.. lines.Order(StringComparer.Ordinal)];
 
     private static IEnumerable<string> Rows(string page, string start) =>
-        File.ReadLines(Path.Combine(SourceTree.Root, "docs", "reference", page)).Where(line => line.StartsWith(start, StringComparison.Ordinal));
+        File.ReadLines(Path.Combine(SourceTree.Root, "docs", "reference", page))
+            .Where(line => line.StartsWith(start, StringComparison.Ordinal));
 }

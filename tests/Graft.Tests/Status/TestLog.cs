@@ -17,9 +17,22 @@ internal sealed class TestLog : ILogger
 
     public bool IsEnabled(LogLevel logLevel) => true;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    )
     {
         Lines.Add((eventId.Id, formatter(state, exception)));
-        Fields.Add(string.Join(' ', (state as IEnumerable<KeyValuePair<string, object?>> ?? []).Select(static field => $"{field.Key}={field.Value}")));
+        Fields.Add(
+            string.Join(
+                ' ',
+                (state as IEnumerable<KeyValuePair<string, object?>> ?? []).Select(static field =>
+                    $"{field.Key}={field.Value}"
+                )
+            )
+        );
     }
 }

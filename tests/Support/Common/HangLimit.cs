@@ -10,8 +10,13 @@ namespace Graft.Testing;
 internal static class HangLimit
 {
     /// <summary>How long a test, or any single wait in it, may take.</summary>
-    internal static TimeSpan Duration { get; } = TimeSpan.FromMinutes(double.Parse(
-        Environment.GetEnvironmentVariable("GRAFT_TEST_TIMEOUT_MINUTES") ?? "20", CultureInfo.InvariantCulture));
+    internal static TimeSpan Duration { get; } =
+        TimeSpan.FromMinutes(
+            double.Parse(
+                Environment.GetEnvironmentVariable("GRAFT_TEST_TIMEOUT_MINUTES") ?? "20",
+                CultureInfo.InvariantCulture
+            )
+        );
 
     /// <summary>Creates a source that is canceled at the limit, or when the test run is canceled.</summary>
     /// <param name="workload">How long the test runs by design, such as the duration of a soak. It is added.</param>

@@ -13,7 +13,8 @@ internal static class Prerequisite
 {
     /// <summary>Whether an executable with this name is on the <c>PATH</c>.</summary>
     internal static bool IsOnPath(string program) =>
-        (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
+        (Environment.GetEnvironmentVariable("PATH") ?? "")
+            .Split(Path.PathSeparator)
             .Any(folder => File.Exists(Path.Join(folder, program)));
 
     /// <summary>Stops the test unless the program is on the <c>PATH</c>.</summary>
@@ -42,7 +43,9 @@ internal static class Prerequisite
     }
 
     /// <summary>Skips the test on platforms that <c>graft run</c> doesn't support.</summary>
-    internal static void RequireLinuxX64() => Assert.SkipUnless(
-        OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture == Processor.X64,
-        "This test requires Linux on x64.");
+    internal static void RequireLinuxX64() =>
+        Assert.SkipUnless(
+            OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture == Processor.X64,
+            "This test requires Linux on x64."
+        );
 }

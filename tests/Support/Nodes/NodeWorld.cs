@@ -56,7 +56,12 @@ internal sealed class NodeWorld
     internal GraftNode Leader => Nodes.Values.Single(node => node.Group().IsLeader);
 
     internal static void Play(Func<NodeWorld, Task> story, ulong seed = 1) =>
-        WorldContext.Run(seed, world => new NodeWorld(world, seed).TellAsync(story), TimeSpan.FromMinutes(30), clockMoves: true);
+        WorldContext.Run(
+            seed,
+            world => new NodeWorld(world, seed).TellAsync(story),
+            TimeSpan.FromMinutes(30),
+            clockMoves: true
+        );
 
     internal static NodeAddress At(string host) => new(host, 4001);
 
@@ -94,7 +99,16 @@ internal sealed class NodeWorld
             Disks.Add(name, disk);
         }
 
-        var options = new NodeOptions { Listen = At(name), Found = join.Length == 0, SegmentBytes = 1 << 20, LogCacheBytes = 1 << 20, CommandBytesMax = 120 << 10, TrailingEntries = TrailingEntries, ForceNew = true };
+        var options = new NodeOptions
+        {
+            Listen = At(name),
+            Found = join.Length == 0,
+            SegmentBytes = 1 << 20,
+            LogCacheBytes = 1 << 20,
+            CommandBytesMax = 120 << 10,
+            TrailingEntries = TrailingEntries,
+            ForceNew = true,
+        };
         foreach (string other in join)
         {
             options.Join.Add(At(other));
@@ -113,7 +127,12 @@ internal sealed class NodeWorld
         };
         var machine = new TestMachine();
         Machines[name] = machine;
-        GraftNode node = await GraftNode.StartAsync(options, seams, group => group == GraftNode.DefaultGroup ? Around(name, machine) : Others(name, group), CancellationToken.None);
+        GraftNode node = await GraftNode.StartAsync(
+            options,
+            seams,
+            group => group == GraftNode.DefaultGroup ? Around(name, machine) : Others(name, group),
+            CancellationToken.None
+        );
         Nodes[name] = node;
         return node;
     }
@@ -134,7 +153,8 @@ internal sealed class NodeWorld
 
     internal static async Task<string> WriteAsync(GraftNode node, string command, WriteOptions options = default)
     {
-        WriteResult result = await node.Group().WriteAsync(Encoding.UTF8.GetBytes(command), options, CancellationToken.None);
+        WriteResult result = await node.Group()
+            .WriteAsync(Encoding.UTF8.GetBytes(command), options, CancellationToken.None);
         return Encoding.UTF8.GetString(result.Answer.Span);
     }
 

@@ -66,8 +66,6 @@ internal sealed class TestMachine : IStateMachine
             return default;
         }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

@@ -6,4 +6,8 @@ namespace Graft.Bench.Answers;
 /// <param name="Rows">The rows, with formatted values.</param>
 /// <param name="Picture">The same data as a bar chart.</param>
 internal sealed record Answer(
-    string Method, IReadOnlyList<string> Columns, IReadOnlyList<string[]> Rows, IReadOnlyList<BarGroup> Picture);
+    string Method,
+    IReadOnlyList<string> Columns,
+    IReadOnlyList<string[]> Rows,
+    IReadOnlyList<BarGroup> Picture
+);

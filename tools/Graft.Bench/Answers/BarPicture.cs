@@ -12,8 +12,7 @@ internal static class BarPicture
     private const int BarsEnd = 460;
     private const int Row = 22;
 
-    private const string Style =
-        """
+    private const string Style = """
         <style>
         .page { fill: #ffffff; stroke: #d5dbe3 }
         text { fill: #1c2733 }
@@ -56,13 +55,15 @@ internal static class BarPicture
         }
 
         int height = y + 14;
-        string head = string.Create(
-            CultureInfo.InvariantCulture,
-            $"""<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {Width} {height}" """)
-            + """font-family="system-ui, 'Segoe UI', 'DejaVu Sans', sans-serif" font-size="13">""";
+        string head =
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"""<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {Width} {height}" """
+            ) + """font-family="system-ui, 'Segoe UI', 'DejaVu Sans', sans-serif" font-size="13">""";
         string page = string.Create(
             CultureInfo.InvariantCulture,
-            $"""<rect class="page" x="0.5" y="0.5" width="{Width - 1}" height="{height - 1}" rx="8"/>""");
+            $"""<rect class="page" x="0.5" y="0.5" width="{Width - 1}" height="{height - 1}" rx="8"/>"""
+        );
         return $"{head}\n<title>{SecurityElement.Escape(title)}</title>\n{Style}\n{page}\n{body}</svg>\n";
 
         void Text(int x, int at, string kind, string text) =>

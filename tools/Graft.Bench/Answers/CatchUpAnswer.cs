@@ -36,20 +36,24 @@ internal static class CatchUpAnswer
             double snapshot = await MeasureAsync(Path.Join(root, "snapshot"), ["--trailing", "1"], stop);
             return new Answer(
                 $"A second node joins one with {Figure.Rate(Values)} values of {Figure.Rate(Size)} bytes in memory. "
-                + "The time that it takes without data isn't counted. The limit writes and flushes 1 MiB at a time.",
+                    + "The time that it takes without data isn't counted. The limit writes and flushes 1 MiB at a time.",
                 ["way", "MB/s", "of the limit"],
                 [
                     ["snapshot", Figure.Rate(snapshot), Share(snapshot)],
                     ["log", Figure.Rate(log), Share(log)],
                     ["limit: the disk", Figure.Rate(disk), ""],
                 ],
-                [new BarGroup(
-                    "a new node",
-                    [
-                        Bar.Own(snapshot, $"{Figure.Rate(snapshot)} MB/s", "by snapshot"),
-                        Bar.Own(log, $"{Figure.Rate(log)} MB/s", "by log"),
-                        Bar.Limit("the disk", disk, $"{Figure.Rate(disk)} MB/s"),
-                    ])]);
+                [
+                    new BarGroup(
+                        "a new node",
+                        [
+                            Bar.Own(snapshot, $"{Figure.Rate(snapshot)} MB/s", "by snapshot"),
+                            Bar.Own(log, $"{Figure.Rate(log)} MB/s", "by log"),
+                            Bar.Limit("the disk", disk, $"{Figure.Rate(disk)} MB/s"),
+                        ]
+                    ),
+                ]
+            );
 
             string Share(double rate) => FormattableString.Invariant($"{rate / disk:0 %}");
         }
@@ -65,7 +69,8 @@ internal static class CatchUpAnswer
         TimeSpan empty = await JoinAsync($"{root}-empty", extra, 0, stop);
         TimeSpan full = await JoinAsync(root, extra, Values, stop);
         await Progress.SayAsync(
-            $"a node joined in {full.TotalSeconds:0.00} s, without data in {empty.TotalSeconds:0.00} s");
+            $"a node joined in {full.TotalSeconds:0.00} s, without data in {empty.TotalSeconds:0.00} s"
+        );
         return Megabytes / (full - empty).TotalSeconds;
     }
 
@@ -85,9 +90,11 @@ internal static class CatchUpAnswer
         while (true)
         {
             CallEnd end = await caller.ReadAsync(ReadConsistency.Local, LedgerQuery.Last(Mark), Timeout, stop);
-            if (end.Outcome == CallOutcome.Done
+            if (
+                end.Outcome == CallOutcome.Done
                 && ReadReply.TryRead(end.Body, out QueryResult result)
-                && BitConverter.ToUInt64(result.Answer.Span) == 1)
+                && BitConverter.ToUInt64(result.Answer.Span) == 1
+            )
             {
                 return Stopwatch.GetElapsedTime(began);
             }
@@ -107,14 +114,25 @@ internal static class CatchUpAnswer
         {
             byte[] command = LedgerCommand.Encode(register, 1, register, Size);
             CallEnd end = await new NodeCaller(connections, 0) { Attempt = Timeout }.WriteAsync(
-                new WriteCall(WriteForm.Command, default, command), Timeout, stop);
+                new WriteCall(WriteForm.Command, default, command),
+                Timeout,
+                stop
+            );
             if (end.Outcome != CallOutcome.Done)
             {
                 throw new BenchmarkFailedException($"A write ended as {end.Outcome}. {end.Text}");
             }
         }
 
-        Task<NodeChild> StartAsync(string name, NodeAddress[] join) => NodeChild.StartAsync(
-            new NodeChildOptions { Data = Path.Join(root, name), Join = join, Extra = extra }, stop);
+        Task<NodeChild> StartAsync(string name, NodeAddress[] join) =>
+            NodeChild.StartAsync(
+                new NodeChildOptions
+                {
+                    Data = Path.Join(root, name),
+                    Join = join,
+                    Extra = extra,
+                },
+                stop
+            );
     }
 }

@@ -14,24 +14,41 @@ internal static class ClusterAnswers
 
     private static readonly ClusterLoad Load = new() { Seconds = 1 };
 
-    internal static Task<Answer> WritesAsync(CancellationToken stop) => CompareAsync(
-        Load, ["etcd"], Clients, static limits => limits.Write, "a flush and two round trips over loopback", stop);
+    internal static Task<Answer> WritesAsync(CancellationToken stop) =>
+        CompareAsync(
+            Load,
+            ["etcd"],
+            Clients,
+            static limits => limits.Write,
+            "a flush and two round trips over loopback",
+            stop
+        );
 
-    internal static Task<Answer> ReadsAsync(CancellationToken stop) => CompareAsync(
-        Load with { Read = "linearizable" },
-        ["etcd"],
-        Clients,
-        static limits => 2 * limits.RoundTrip,
-        "two round trips over loopback",
-        stop);
+    internal static Task<Answer> ReadsAsync(CancellationToken stop) =>
+        CompareAsync(
+            Load with
+            {
+                Read = "linearizable",
+            },
+            ["etcd"],
+            Clients,
+            static limits => 2 * limits.RoundTrip,
+            "two round trips over loopback",
+            stop
+        );
 
-    internal static Task<Answer> EmbeddedAsync(CancellationToken stop) => CompareAsync(
-        Load with { IsInside = true },
-        ["canonical", "canonical-together"],
-        Clients,
-        static limits => limits.Flush + limits.RoundTrip,
-        "a flush and a round trip over loopback",
-        stop);
+    internal static Task<Answer> EmbeddedAsync(CancellationToken stop) =>
+        CompareAsync(
+            Load with
+            {
+                IsInside = true,
+            },
+            ["canonical", "canonical-together"],
+            Clients,
+            static limits => limits.Flush + limits.RoundTrip,
+            "a flush and a round trip over loopback",
+            stop
+        );
 
     internal static async Task<Answer> SizesAsync(CancellationToken stop)
     {
@@ -39,22 +56,30 @@ internal static class ClusterAnswers
         ClusterLoad[] writes = [.. sizes.Select(static size => Load with { Size = size })];
         ClusterLoad[] reads = [.. writes.Select(static load => load with { Read = "linearizable" })];
         ContestResult result = await ClusterContest.RunAsync(
-            new ContestPlan([ClusterSide.Own(Nodes)], [.. writes, .. reads]) { Rounds = 3 }, stop);
+            new ContestPlan([ClusterSide.Own(Nodes)], [.. writes, .. reads]) { Rounds = 3 },
+            stop
+        );
         return new Answer(
             "Three nodes, 64 clients, medians of 3 rounds of 1 s. The limit is what one thread for each of three files "
-            + "writes and flushes on the same disk, a value at a time.",
+                + "writes and flushes on the same disk, a value at a time.",
             ["bytes", "writes/s", "MB/s", "p50, p99 ms", "limit MB/s", "reads/s", "MB/s", "p50, p99 ms"],
             [.. writes.Zip(reads, Row)],
-            [.. writes.Select(Group)]);
+            [.. writes.Select(Group)]
+        );
 
         string[] Row(ClusterLoad write, ClusterLoad read)
         {
             (ClusterRun written, ClusterRun answered) = (result.Of(write, 0), result.Of(read, 0));
             return
             [
-                Figure.Rate(write.Size), Figure.Rate(written.PerSecond), Megabytes(written, write), Times(written),
+                Figure.Rate(write.Size),
+                Figure.Rate(written.PerSecond),
+                Megabytes(written, write),
+                Times(written),
                 Figure.Short(LimitOf(write)),
-                Figure.Rate(answered.PerSecond), Megabytes(answered, read), Times(answered),
+                Figure.Rate(answered.PerSecond),
+                Megabytes(answered, read),
+                Times(answered),
             ];
         }
 
@@ -67,7 +92,8 @@ internal static class ClusterAnswers
                 [
                     Bar.Own(own, $"{Figure.Short(own)} MB/s", "written"),
                     Bar.Limit("flushed value by value", limit, $"{Figure.Short(limit)} MB/s"),
-                ]);
+                ]
+            );
         }
 
         // Bytes per microsecond equal megabytes per second.
@@ -82,24 +108,34 @@ internal static class ClusterAnswers
         ClusterLoad inside = Load with { IsInside = true };
         ClusterLoad[] loads = [inside, inside with { Clients = 1000 }];
         ContestResult result = await ClusterContest.RunAsync(
-            new ContestPlan([ClusterSide.Groups(Many), ClusterSide.Groups(1)], loads) { Rounds = Rounds }, stop);
+            new ContestPlan([ClusterSide.Groups(Many), ClusterSide.Groups(1)], loads) { Rounds = Rounds },
+            stop
+        );
         return new Answer(
             $"Three nodes, writes of 256 bytes from within one of them, medians of {Rounds} rounds of 1 s in turns. "
-            + "All groups of a node share its log and its flushes.",
+                + "All groups of a node share its log and its flushes.",
             ["clients", "64 groups: writes/s", "p50, p99 ms", "one group: writes/s", "p50, p99 ms", "ratio"],
             [.. loads.Select(load => Row(load.Clients, result.Of(load, 0), result.Of(load, 1)))],
-            [.. loads.Select(load => new BarGroup(
-                Count(load.Clients),
-                [
-                    Bar.Own(result.Of(load, 0).PerSecond, PerSecond(result.Of(load, 0)), "64 groups"),
-                    Bar.Limit("one group", result.Of(load, 1).PerSecond, PerSecond(result.Of(load, 1))),
-                ]))]);
+            [
+                .. loads.Select(load => new BarGroup(
+                    Count(load.Clients),
+                    [
+                        Bar.Own(result.Of(load, 0).PerSecond, PerSecond(result.Of(load, 0)), "64 groups"),
+                        Bar.Limit("one group", result.Of(load, 1).PerSecond, PerSecond(result.Of(load, 1))),
+                    ]
+                )),
+            ]
+        );
 
         static string[] Row(int clients, ClusterRun many, ClusterRun one) =>
-        [
-            Figure.Rate(clients), Figure.Rate(many.PerSecond), Times(many), Figure.Rate(one.PerSecond), Times(one),
-            Figure.Ratio(many.PerSecond / one.PerSecond),
-        ];
+            [
+                Figure.Rate(clients),
+                Figure.Rate(many.PerSecond),
+                Times(many),
+                Figure.Rate(one.PerSecond),
+                Times(one),
+                Figure.Ratio(many.PerSecond / one.PerSecond),
+            ];
     }
 
     // Rivals that aren't installed are skipped, and the report mentions that.
@@ -109,7 +145,8 @@ internal static class ClusterAnswers
         IReadOnlyList<int> clients,
         Func<LimitFigures, double> limit,
         string limitText,
-        CancellationToken stop)
+        CancellationToken stop
+    )
     {
         List<ClusterSide> sides = [ClusterSide.Own(Nodes)];
         string missing = "";
@@ -132,10 +169,11 @@ internal static class ClusterAnswers
         string figures = FormattableString.Invariant($"{limitText} take {least / 1000:0.00} ms in the same rounds");
         return new Answer(
             $"Three nodes, {kind.Size} bytes, medians of {Rounds} rounds of {kind.Seconds} s in turns. "
-            + $"The limit for one client: {figures}.{missing}",
+                + $"The limit for one client: {figures}.{missing}",
             ["clients", "whose", "per second", "Graft is", "p50, p99 ms", "processor time of all nodes, µs"],
             [.. loads.SelectMany(load => sides.Select((side, at) => Row(load, side, at)))],
-            [.. loads.Select(Group)]);
+            [.. loads.Select(Group)]
+        );
 
         string[] Row(ClusterLoad load, ClusterSide side, int at)
         {
@@ -148,9 +186,12 @@ internal static class ClusterAnswers
 
         BarGroup Group(ClusterLoad load)
         {
-            IEnumerable<Bar> bars = sides.Select((side, at) => at == 0
-                ? Bar.Own(result.Of(load, at).PerSecond, PerSecond(result.Of(load, at)))
-                : Bar.Rival(side.Name, result.Of(load, at).PerSecond, PerSecond(result.Of(load, at))));
+            IEnumerable<Bar> bars = sides.Select(
+                (side, at) =>
+                    at == 0
+                        ? Bar.Own(result.Of(load, at).PerSecond, PerSecond(result.Of(load, at)))
+                        : Bar.Rival(side.Name, result.Of(load, at).PerSecond, PerSecond(result.Of(load, at)))
+            );
             Bar[] limits = load.Clients == 1 ? [Bar.Limit("limit", 1e6 / least, $"{Figure.Rate(1e6 / least)}/s")] : [];
             return new BarGroup(Count(load.Clients), [.. bars, .. limits]);
         }

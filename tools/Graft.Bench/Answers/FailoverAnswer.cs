@@ -58,18 +58,26 @@ internal static class FailoverAnswer
 
             return new Answer(
                 $"Three nodes with default options, six clients that write without pause: the longest time between two "
-                + $"confirmed writes, {Rounds} rounds. A follower waits {ElectionTimeout} ms at least before it stands "
-                + "for election.",
+                    + $"confirmed writes, {Rounds} rounds. A follower waits {ElectionTimeout} ms at least before it stands "
+                    + "for election.",
                 ["the leader", "median ms", "least", "most"],
-                [.. ways.Select(static way => (string[])
-                    [way.Name, Text(Median.Of(way.Pauses)), Text(way.Pauses.Min()), Text(way.Pauses.Max())])],
-                [new BarGroup(
-                    "the leader",
-                    [
-                        .. ways.Select(static way => (way.Name, Pause: Median.Of(way.Pauses)))
-                            .Select(static way => Bar.Own(way.Pause, $"{Text(way.Pause)} ms", way.Name)),
-                        Bar.Limit("the least election timeout", ElectionTimeout, $"{Text(ElectionTimeout)} ms"),
-                    ])]);
+                [
+                    .. ways.Select(static way =>
+                        (string[])
+                            [way.Name, Text(Median.Of(way.Pauses)), Text(way.Pauses.Min()), Text(way.Pauses.Max())]
+                    ),
+                ],
+                [
+                    new BarGroup(
+                        "the leader",
+                        [
+                            .. ways.Select(static way => (way.Name, Pause: Median.Of(way.Pauses)))
+                                .Select(static way => Bar.Own(way.Pause, $"{Text(way.Pause)} ms", way.Name)),
+                            Bar.Limit("the least election timeout", ElectionTimeout, $"{Text(ElectionTimeout)} ms"),
+                        ]
+                    ),
+                ]
+            );
         }
         finally
         {
@@ -81,20 +89,25 @@ internal static class FailoverAnswer
             Directory.Delete(root, recursive: true);
         }
 
-        Task<NodeChild> StartAsync(int node) => NodeChild.StartAsync(
-            new NodeChildOptions
-            {
-                Data = Path.Join(root, $"node{node}"),
-                Listen = addresses[node],
-                Join = node == 0 ? [] : [addresses[0]],
-            },
-            stop);
+        Task<NodeChild> StartAsync(int node) =>
+            NodeChild.StartAsync(
+                new NodeChildOptions
+                {
+                    Data = Path.Join(root, $"node{node}"),
+                    Listen = addresses[node],
+                    Join = node == 0 ? [] : [addresses[0]],
+                },
+                stop
+            );
     }
 
     private static string Text(double milliseconds) => milliseconds.ToString("0", CultureInfo.InvariantCulture);
 
     private static async Task<int> FindLeaderAsync(
-        NodeConnections connections, NodeChild[] nodes, CancellationToken stop)
+        NodeConnections connections,
+        NodeChild[] nodes,
+        CancellationToken stop
+    )
     {
         while (true)
         {
@@ -120,7 +133,11 @@ internal static class FailoverAnswer
     private static async Task TransferAsync(NodeConnections connections, int leader)
     {
         CallEnd end = await new NodeCaller(connections, leader).CallAsync(
-            CallMethod.Transfer, new TransferCall(null).Encode(), isRepeatable: false, TimeSpan.FromSeconds(5));
+            CallMethod.Transfer,
+            new TransferCall(null).Encode(),
+            isRepeatable: false,
+            TimeSpan.FromSeconds(5)
+        );
         if (end.Outcome != CallOutcome.Done)
         {
             throw new BenchmarkFailedException($"The leader didn't hand over. {end.Text}");

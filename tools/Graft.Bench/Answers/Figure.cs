@@ -13,5 +13,10 @@ internal static class Figure
         value.ToString(value < 10 ? "0.0" : "0", CultureInfo.InvariantCulture) + " ×";
 
     internal static string Short(double value) =>
-        value.ToString(value < 1 ? "0.00" : value < 10 ? "0.0" : "N0", CultureInfo.InvariantCulture);
+        value.ToString(
+            value < 1 ? "0.00"
+                : value < 10 ? "0.0"
+                : "N0",
+            CultureInfo.InvariantCulture
+        );
 }

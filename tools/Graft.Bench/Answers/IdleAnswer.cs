@@ -16,26 +16,32 @@ internal static class IdleAnswer
         {
             IdleNodes idle = await IdleNodes.MeasureAsync(3, groups, Seconds, stop);
             double others = idle.Share.Skip(1).Average();
-            rows.Add(
-            [
-                Figure.Rate(groups), Percent(idle.Share[0]), Percent(others),
-                Figure.Rate(idle.Megabytes[0]), Figure.Rate(idle.Megabytes.Skip(1).Average()),
+            rows.Add([
+                Figure.Rate(groups),
+                Percent(idle.Share[0]),
+                Percent(others),
+                Figure.Rate(idle.Megabytes[0]),
+                Figure.Rate(idle.Megabytes.Skip(1).Average()),
             ]);
-            picture.Add(new BarGroup(
-                groups == 1 ? "1 group" : string.Create(CultureInfo.InvariantCulture, $"{groups:N0} groups"),
-                [
-                    Bar.Own(idle.Share[0], Percent(idle.Share[0]), "of a core, leader"),
-                    Bar.Own(others, Percent(others), "of a core, others"),
-                    Bar.Limit("aim", 0.02, Percent(0.02)),
-                ]));
+            picture.Add(
+                new BarGroup(
+                    groups == 1 ? "1 group" : string.Create(CultureInfo.InvariantCulture, $"{groups:N0} groups"),
+                    [
+                        Bar.Own(idle.Share[0], Percent(idle.Share[0]), "of a core, leader"),
+                        Bar.Own(others, Percent(others), "of a core, others"),
+                        Bar.Limit("aim", 0.02, Percent(0.02)),
+                    ]
+                )
+            );
         }
 
         return new Answer(
             $"Three nodes, all members of the same groups, {Seconds} s after as long a rest. "
-            + "The aim is 2 % of a core, and 300 MB with a thousand groups.",
+                + "The aim is 2 % of a core, and 300 MB with a thousand groups.",
             ["groups", "leader: of a core", "others", "leader: MiB", "others"],
             rows,
-            picture);
+            picture
+        );
     }
 
     private static string Percent(double share) => share.ToString("0.0 %", CultureInfo.InvariantCulture);

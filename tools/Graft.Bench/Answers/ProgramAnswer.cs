@@ -19,32 +19,43 @@ internal static class ProgramAnswer
         var load = new ClusterLoad { Clients = 1, Seconds = 1 };
         ClusterSide[] sides =
         [
-            ProgramCluster.Side("FULL", isReplicated: true), ProgramCluster.Side("FULL", isReplicated: false),
-            ProgramCluster.Side("NORMAL", isReplicated: true), ProgramCluster.Side("NORMAL", isReplicated: false),
-            ClusterSide.Own(3) with { Name = "one client's writes" },
+            ProgramCluster.Side("FULL", isReplicated: true),
+            ProgramCluster.Side("FULL", isReplicated: false),
+            ProgramCluster.Side("NORMAL", isReplicated: true),
+            ProgramCluster.Side("NORMAL", isReplicated: false),
+            ClusterSide.Own(3) with
+            {
+                Name = "one client's writes",
+            },
         ];
         var plan = new ContestPlan(sides, [load]) { Rounds = Rounds, Warm = WarmSeconds };
         ContestResult result = await ClusterContest.RunAsync(plan, stop);
         double[] rates = [.. sides.Select((_, side) => result.Of(load, side).PerSecond)];
         return new Answer(
             $"One writer inserts a row of {load.Size} bytes in each transaction. Medians of {Rounds} rounds of 1 s in "
-            + $"turns with one client's writes ({Figure.Rate(rates[^1])} a second).",
+                + $"turns with one client's writes ({Figure.Rate(rates[^1])} a second).",
             ["`synchronous`", "commits/s", "of the program alone", "ratio", "ratio to one client's writes"],
             [Row("FULL", 0), Row("NORMAL", 2)],
-            [Group("FULL", 0), Group("NORMAL", 2)]);
+            [Group("FULL", 0), Group("NORMAL", 2)]
+        );
 
         string[] Row(string synchronous, int at) =>
-        [
-            $"`{synchronous}`", Figure.Rate(rates[at]), Figure.Rate(rates[at + 1]), Share(rates[at] / rates[at + 1]),
-            Share(rates[at] / rates[^1]),
-        ];
-
-        BarGroup Group(string synchronous, int at) => new(
-            synchronous,
             [
-                Bar.Own(rates[at], $"{Figure.Rate(rates[at])}/s", "graft run"),
-                Bar.Limit("alone", rates[at + 1], $"{Figure.Rate(rates[at + 1])}/s"),
-            ]);
+                $"`{synchronous}`",
+                Figure.Rate(rates[at]),
+                Figure.Rate(rates[at + 1]),
+                Share(rates[at] / rates[at + 1]),
+                Share(rates[at] / rates[^1]),
+            ];
+
+        BarGroup Group(string synchronous, int at) =>
+            new(
+                synchronous,
+                [
+                    Bar.Own(rates[at], $"{Figure.Rate(rates[at])}/s", "graft run"),
+                    Bar.Limit("alone", rates[at + 1], $"{Figure.Rate(rates[at + 1])}/s"),
+                ]
+            );
 
         static string Share(double ratio) => FormattableString.Invariant($"{ratio:0.00} ×");
     }

@@ -5,4 +5,7 @@ namespace Graft.Bench.Answers;
 /// <param name="Text">The question.</param>
 /// <param name="AnswerAsync">Measures the result and the hardware limit, within two minutes.</param>
 internal sealed record Question(
-    string Name, string Text, Func<ReportArguments, CancellationToken, Task<Answer>> AnswerAsync);
+    string Name,
+    string Text,
+    Func<ReportArguments, CancellationToken, Task<Answer>> AnswerAsync
+);

@@ -17,7 +17,10 @@ internal sealed record ReportArguments
     internal string? Rqlite { get; private init; }
 
     internal static bool TryParse(
-        ReadOnlySpan<string> args, out ReportArguments arguments, [NotNullWhen(false)] out string? error)
+        ReadOnlySpan<string> args,
+        out ReportArguments arguments,
+        [NotNullWhen(false)] out string? error
+    )
     {
         arguments = new ReportArguments { Page = File.Exists(ReportPage.Default) ? ReportPage.Default : null };
         List<Question> asked = [];

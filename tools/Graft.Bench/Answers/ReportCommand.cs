@@ -7,27 +7,27 @@ internal static class ReportCommand
 {
     private static string Usage =>
         $"""
-        usage: ./bench report [QUESTION...] [options]
+            usage: ./bench report [QUESTION...] [options]
 
-        Answers what people ask about speed, each in one or two minutes, on nodes as processes, with real flushes.
-        What the machine allows at best is measured in the same run. All questions are asked if none is named:
+            Answers what people ask about speed, each in one or two minutes, on nodes as processes, with real flushes.
+            What the machine allows at best is measured in the same run. All questions are asked if none is named:
 
-        {string.Join('\n', Questions.All.Select(static question => $"  {question.Name,-10} {question.Text}"))}
+            {string.Join('\n', Questions.All.Select(static question => $"  {question.Name, -10} {question.Text}"))}
 
-          --print        print the answers only; without, each is also written to {ReportPage.Default} as
-                         soon as it's there, and a run that is stopped says how to go on
-          --page PATH    write them to another page with the same marks
-          --rqlite PATH  measure this rqlited beside Graft where SQL is asked about
-          --large        start a node with 10 GB, too
+              --print        print the answers only; without, each is also written to {ReportPage.Default} as
+                             soon as it's there, and a run that is stopped says how to go on
+              --page PATH    write them to another page with the same marks
+              --rqlite PATH  measure this rqlited beside Graft where SQL is asked about
+              --large        start a node with 10 GB, too
 
-        With etcd and canonical/raft installed, they are measured in turns with Graft:
-        tools/rival-etcd-server/run --install and tools/rival-canonical-raft/run --install.
+            With etcd and canonical/raft installed, they are measured in turns with Graft:
+            tools/rival-etcd-server/run --install and tools/rival-canonical-raft/run --install.
 
-        Parts of Graft by themselves, with options of their own (./bench PART --help):
+            Parts of Graft by themselves, with options of their own (./bench PART --help):
 
-          cluster, http, transactions, locks, strangers, dotnet, idle  whole nodes
-          core, log, wire, follower                                 the protocol, the disk, messages, memory
-        """;
+              cluster, http, transactions, locks, strangers, dotnet, idle  whole nodes
+              core, log, wire, follower                                 the protocol, the disk, messages, memory
+            """;
 
     internal static async Task<int> RunAsync(ReadOnlyMemory<string> args)
     {

@@ -22,7 +22,8 @@ internal sealed class ReportPage(string path)
         if (from < 0 || to < from)
         {
             throw new BenchmarkFailedException(
-                $"{path} has no place for this answer. Expected the lines {begin.TrimEnd()} and {end} in it.");
+                $"{path} has no place for this answer. Expected the lines {begin.TrimEnd()} and {end} in it."
+            );
         }
 
         string name = $"bench-{question.Name}.svg";

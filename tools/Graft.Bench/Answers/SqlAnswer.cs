@@ -21,7 +21,12 @@ internal static class SqlAnswer
             Rival = arguments.Rqlite,
         };
         HttpReport http = await HttpCommand.MeasureAsync(inserts, stop);
-        var transactions = new TransactionsArguments { Clients = [1, 64], Seconds = Seconds, Rounds = Rounds };
+        var transactions = new TransactionsArguments
+        {
+            Clients = [1, 64],
+            Seconds = Seconds,
+            Rounds = Rounds,
+        };
         TransactionsReport open = await TransactionsCommand.MeasureAsync(transactions, stop);
 
         List<string[]> rows = [];
@@ -38,10 +43,11 @@ internal static class SqlAnswer
 
         return new Answer(
             $"Three `graft start`, medians of {Rounds} rounds of {Seconds} s in turns. A transaction begins, reads a "
-            + "row, writes it, and commits: four requests. The SQLite file has the same statements, and flushes too.",
+                + "row, writes it, and commits: four requests. The SQLite file has the same statements, and flushes too.",
             ["what", "clients", "Graft/s", "p50, p99 ms", "beside", "per second", "p50, p99 ms", "Graft is"],
             rows,
-            picture);
+            picture
+        );
 
         void Add(string what, int clients, HttpRun own, HttpRun? other, string name)
         {

@@ -55,16 +55,23 @@ internal static class StartAnswer
 
             return new Answer(
                 $"One node, after SIGKILL, from the start of its process to its first insert, median of {Rounds}. "
-                + "The limit is the time to read all its files. `--large` adds 10 GB.",
+                    + "The limit is the time to read all its files. `--large` adds 10 GB.",
                 ["database", "start, s", "limit, s"],
-                [.. found.Select(static each => (string[])
-                    [each.Size, Figure.Short(each.Start), Figure.Short(each.Read)])],
-                [.. found.Select(static each => new BarGroup(
-                    each.Size,
-                    [
-                        Bar.Own(each.Start, $"{Figure.Short(each.Start)} s", "until the first insert"),
-                        Bar.Limit("to read the files", each.Read, $"{Figure.Short(each.Read)} s"),
-                    ]))]);
+                [
+                    .. found.Select(static each =>
+                        (string[])[each.Size, Figure.Short(each.Start), Figure.Short(each.Read)]
+                    ),
+                ],
+                [
+                    .. found.Select(static each => new BarGroup(
+                        each.Size,
+                        [
+                            Bar.Own(each.Start, $"{Figure.Short(each.Start)} s", "until the first insert"),
+                            Bar.Limit("to read the files", each.Read, $"{Figure.Short(each.Read)} s"),
+                        ]
+                    )),
+                ]
+            );
         }
         finally
         {
@@ -76,7 +83,8 @@ internal static class StartAnswer
             string program = Path.Join(AppContext.BaseDirectory, "Graft.Cli.dll");
             var server = ServerChild.Start(
                 "dotnet",
-                [program, "start", address, "-c", address, "--data", root, "--log-level", "warn", "--json", "--tied"]);
+                [program, "start", address, "-c", address, "--data", root, "--log-level", "warn", "--json", "--tied"]
+            );
             await server.ReadLineAsync(stop);
             return server;
         }
@@ -84,8 +92,11 @@ internal static class StartAnswer
         async Task PostAsync(string body)
         {
             using var content = new StringContent(body, Encoding.UTF8, "application/json");
-            using HttpResponseMessage answer =
-                await http.PostAsync("/db/execute?step_budget=100000000&timeout=60s", content, stop);
+            using HttpResponseMessage answer = await http.PostAsync(
+                "/db/execute?step_budget=100000000&timeout=60s",
+                content,
+                stop
+            );
             string text = await answer.Content.ReadAsStringAsync(stop);
             if (!answer.IsSuccessStatusCode || text.Contains("\"error\"", StringComparison.Ordinal))
             {
@@ -102,9 +113,7 @@ internal static class StartAnswer
         foreach (string path in Directory.EnumerateFiles(root, "*", SearchOption.AllDirectories))
         {
             using FileStream file = File.OpenRead(path);
-            while (file.Read(buffer) > 0)
-            {
-            }
+            while (file.Read(buffer) > 0) { }
         }
 
         return Stopwatch.GetElapsedTime(began).TotalSeconds;

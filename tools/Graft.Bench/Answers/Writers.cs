@@ -17,8 +17,11 @@ internal sealed class Writers : IAsyncDisposable
     internal Writers(IReadOnlyList<NodeAddress> nodes)
     {
         _connections = [.. Enumerable.Range(0, 6).Select(_ => new NodeConnections(nodes))];
-        _running = Task.WhenAll(_connections.Index().Select(
-            each => Task.Run(() => WriteAsync((ulong)each.Index, each.Item), CancellationToken.None)));
+        _running = Task.WhenAll(
+            _connections
+                .Index()
+                .Select(each => Task.Run(() => WriteAsync((ulong)each.Index, each.Item), CancellationToken.None))
+        );
     }
 
     /// <summary>Resets the longest pause.</summary>
@@ -64,7 +67,12 @@ internal sealed class Writers : IAsyncDisposable
         ulong session = await caller.OpenSessionAsync(timeout, CancellationToken.None);
         for (ulong number = 1; !_stop.IsCancellationRequested; number++)
         {
-            var options = new WriteOptions { Session = session, Sequence = number, AnsweredBelow = number };
+            var options = new WriteOptions
+            {
+                Session = session,
+                Sequence = number,
+                AnsweredBelow = number,
+            };
             var write = new WriteCall(WriteForm.Command, options, LedgerCommand.Encode(id, number, id, 64));
             CallEnd end = await caller.WriteAsync(write, timeout, CancellationToken.None);
             if (end.Outcome != CallOutcome.Done)

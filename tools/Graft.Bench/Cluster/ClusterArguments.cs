@@ -6,8 +6,7 @@ namespace Graft.Bench.Cluster;
 /// <summary>The arguments of <c>./bench cluster</c>.</summary>
 internal sealed record ClusterArguments
 {
-    internal const string Usage =
-        """
+    internal const string Usage = """
         usage: ./bench cluster [options]
 
         Measures whole nodes, each a process of its own (tools/Graft.NodeProcess), with data on disk, real flushes and TCP
@@ -62,7 +61,8 @@ internal sealed record ClusterArguments
         ClusterLoad[] kinds = isBoth ? [Load, Load with { Read = "linearizable" }] : [Load];
         return new ContestPlan(
             [ClusterSide.Own(Nodes, groups: Groups), .. Rivals.Select(name => ClusterSide.Rival(name, Nodes, Groups))],
-            [.. from load in kinds from clients in Clients select load with { Clients = clients }])
+            [.. from load in kinds from clients in Clients select load with { Clients = clients }]
+        )
         {
             Rounds = Rounds,
             Warm = Warm,
@@ -70,7 +70,11 @@ internal sealed record ClusterArguments
         };
     }
 
-    internal static bool TryParse(ReadOnlySpan<string> args, out ClusterArguments arguments, [NotNullWhen(false)] out string? error)
+    internal static bool TryParse(
+        ReadOnlySpan<string> args,
+        out ClusterArguments arguments,
+        [NotNullWhen(false)] out string? error
+    )
     {
         arguments = new ClusterArguments();
         error = null;
@@ -95,7 +99,10 @@ internal sealed record ClusterArguments
                     arguments = arguments with { Clients = Numbers(option, value, 1, 65_536, ref error) };
                     break;
                 case "--size":
-                    arguments = arguments with { Load = load with { Size = Number(option, value, 24, 1 << 20, ref error) } };
+                    arguments = arguments with
+                    {
+                        Load = load with { Size = Number(option, value, 24, 1 << 20, ref error) },
+                    };
                     break;
                 case "--nodes":
                     arguments = arguments with { Nodes = Number(option, value, 1, 9, ref error) };
@@ -139,7 +146,9 @@ internal sealed record ClusterArguments
     }
 
     private static bool TrySeconds(string value, double least, out double seconds) =>
-        double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out seconds) && seconds >= least && seconds <= 600;
+        double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out seconds)
+        && seconds >= least
+        && seconds <= 600;
 
     private static int[] Numbers(string option, string value, int least, int most, ref string? error)
     {
@@ -155,7 +164,11 @@ internal sealed record ClusterArguments
 
     private static int Number(string option, string value, int least, int most, ref string? error)
     {
-        if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int number) || number < least || number > most)
+        if (
+            !int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int number)
+            || number < least
+            || number > most
+        )
         {
             error = $"{option} expects a number from {least} to {most}, and got '{value}'.";
         }

@@ -28,7 +28,8 @@ internal static class ClusterContest
             {
                 ClusterLoad warm = plan.Loads[0] with { Clients = 64, Seconds = plan.Warm };
                 await Task.WhenAll(
-                    clusters.Select(cluster => cluster.LoadAsync(warm, static () => Task.CompletedTask, cancellation)));
+                    clusters.Select(cluster => cluster.LoadAsync(warm, static () => Task.CompletedTask, cancellation))
+                );
             }
 
             return await MeasureAsync(plan, clusters, root, cancellation);
@@ -45,12 +46,18 @@ internal static class ClusterContest
     }
 
     private static async Task<ContestResult> MeasureAsync(
-        ContestPlan plan, List<IMeasuredCluster> clusters, string root, CancellationToken cancellation)
+        ContestPlan plan,
+        List<IMeasuredCluster> clusters,
+        string root,
+        CancellationToken cancellation
+    )
     {
         int[] sizes = [.. plan.Loads.Select(static load => load.Size).Distinct()];
         var limits = sizes.ToDictionary(static size => size, size => new MachineLimits(root, size, LimitTime));
         var runs = plan.Loads.ToDictionary(
-            static load => load, _ => plan.Sides.Select(static _ => new List<ClusterRun>()).ToArray());
+            static load => load,
+            _ => plan.Sides.Select(static _ => new List<ClusterRun>()).ToArray()
+        );
         try
         {
             for (int round = 1; round <= plan.Rounds; round++)
@@ -74,8 +81,8 @@ internal static class ClusterContest
 
             return new ContestResult(
                 limits.ToDictionary(static limit => limit.Key, static limit => limit.Value.Figures),
-                runs.ToDictionary(
-                    static run => run.Key, static run => Array.ConvertAll(run.Value, ClusterRun.MedianOf)));
+                runs.ToDictionary(static run => run.Key, static run => Array.ConvertAll(run.Value, ClusterRun.MedianOf))
+            );
         }
         finally
         {

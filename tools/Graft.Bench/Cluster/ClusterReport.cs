@@ -13,7 +13,14 @@ namespace Graft.Bench.Cluster;
 /// <param name="IsInside">Whether the callers ran inside the leader's process.</param>
 /// <param name="Rows">One row per operation, client count and cluster, Graft's first.</param>
 internal sealed record ClusterReport(
-    LimitFigures Limits, int Nodes, int Size, int Rounds, double Seconds, bool IsInside, IReadOnlyList<ClusterReport.Row> Rows)
+    LimitFigures Limits,
+    int Nodes,
+    int Size,
+    int Rounds,
+    double Seconds,
+    bool IsInside,
+    IReadOnlyList<ClusterReport.Row> Rows
+)
 {
     internal static ClusterReport Of(ClusterArguments arguments, ContestPlan plan, ContestResult result)
     {
@@ -24,7 +31,8 @@ internal sealed record ClusterReport(
             arguments.Rounds,
             arguments.Load.Seconds,
             arguments.Load.IsInside,
-            [.. from load in plan.Loads from side in Enumerable.Range(0, plan.Sides.Count) select RowOf(load, side)]);
+            [.. from load in plan.Loads from side in Enumerable.Range(0, plan.Sides.Count) select RowOf(load, side)]
+        );
 
         Row RowOf(ClusterLoad load, int side)
         {
@@ -40,14 +48,20 @@ internal sealed record ClusterReport(
         string inside = IsInside ? ", callers inside the leader" : "";
         var text = new StringBuilder();
         Line($"{Nodes} nodes, {Size} bytes, {Rounds} rounds of {Seconds} s of each in turns, medians{inside}");
-        Line($"limits: a flush {Limits.Flush:0} µs, {Limits.FlushOfThree:0} µs on three files at once; loopback and back {Limits.RoundTrip:0} µs");
+        Line(
+            $"limits: a flush {Limits.Flush:0} µs, {Limits.FlushOfThree:0} µs on three files at once; loopback and back {Limits.RoundTrip:0} µs"
+        );
         text.AppendLine();
-        Line($"call               clients  {"whose".PadRight(width)}       per s    ours   p50 ms   p99 ms  p99.9 ms  flushes/s  CPU µs: nodes  clients  failed");
+        Line(
+            $"call               clients  {"whose".PadRight(width)}       per s    ours   p50 ms   p99 ms  p99.9 ms  flushes/s  CPU µs: nodes  clients  failed"
+        );
         foreach (Row row in Rows)
         {
             ClusterRun run = row.Run;
             string ratio = row.Ratio is { } times ? FormattableString.Invariant($"{times:0.00} ×") : "";
-            Line($"{row.What,-17}  {row.Clients,7}  {row.Name.PadRight(width)}  {run.PerSecond,10:N0} {ratio,7} {run.P50,8:0.00} {run.P99,8:0.00}  {run.P999,8:0.00}  {run.FlushesPerSecond,9:N0}  {run.NodeMicroseconds,13:0.0}  {run.ClientMicroseconds,7:0.0}  {run.Failed,6}");
+            Line(
+                $"{row.What, -17}  {row.Clients, 7}  {row.Name.PadRight(width)}  {run.PerSecond, 10:N0} {ratio, 7} {run.P50, 8:0.00} {run.P99, 8:0.00}  {run.P999, 8:0.00}  {run.FlushesPerSecond, 9:N0}  {run.NodeMicroseconds, 13:0.0}  {run.ClientMicroseconds, 7:0.0}  {run.Failed, 6}"
+            );
         }
 
         return text.ToString().TrimEnd();

@@ -22,12 +22,16 @@ internal sealed record ClusterRun(
     long Failed,
     double FlushesPerSecond,
     double NodeMicroseconds,
-    double ClientMicroseconds)
+    double ClientMicroseconds
+)
 {
     /// <summary>Measures a cluster once.</summary>
     /// <exception cref="BenchmarkFailedException">No call succeeded.</exception>
     internal static async Task<ClusterRun> MeasureAsync(
-        IMeasuredCluster cluster, ClusterLoad load, CancellationToken cancellation)
+        IMeasuredCluster cluster,
+        ClusterLoad load,
+        CancellationToken cancellation
+    )
     {
         var edges = new List<(long Flushes, TimeSpan Nodes, TimeSpan Own)>();
         LoadResult result = await cluster.LoadAsync(load, ReadAsync, cancellation);
@@ -45,7 +49,8 @@ internal sealed record ClusterRun(
             result.Failed,
             (edges[1].Flushes - edges[0].Flushes) / result.Seconds,
             (edges[1].Nodes - edges[0].Nodes).TotalMicroseconds / result.Done,
-            load.IsInside ? 0 : (edges[1].Own - edges[0].Own).TotalMicroseconds / result.Done);
+            load.IsInside ? 0 : (edges[1].Own - edges[0].Own).TotalMicroseconds / result.Done
+        );
 
         async Task ReadAsync()
         {
@@ -66,7 +71,8 @@ internal sealed record ClusterRun(
             runs.Sum(static run => run.Failed),
             Of(static run => run.FlushesPerSecond),
             Of(static run => run.NodeMicroseconds),
-            Of(static run => run.ClientMicroseconds));
+            Of(static run => run.ClientMicroseconds)
+        );
 
         double Of(Func<ClusterRun, double> figure) => Median.Of(runs.Select(figure));
     }

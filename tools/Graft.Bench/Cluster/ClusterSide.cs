@@ -12,15 +12,19 @@ internal sealed record ClusterSide(string Name, Func<string, CancellationToken, 
 
     private const string OtherBuild = "graft=";
 
-    internal static ClusterSide Own(int nodes, string? program = null, int groups = 1) => new(
-        program is null ? "Graft" : $"Graft of {program}",
-        (root, stop) => OwnCluster.StartAsync(nodes, program, ["--groups", $"{groups}"], root, stop));
+    internal static ClusterSide Own(int nodes, string? program = null, int groups = 1) =>
+        new(program is null ? "Graft" : $"Graft of {program}", (root, stop) =>
+            OwnCluster.StartAsync(nodes, program, ["--groups", $"{groups}"], root, stop)
+        );
 
     /// <summary>
     /// Three Graft nodes that share the given number of groups, with in-process callers spread over the groups.
     /// </summary>
     internal static ClusterSide Groups(int groups) =>
-        Own(3, groups: groups) with { Name = groups == 1 ? "one group" : $"{groups} groups" };
+        Own(3, groups: groups) with
+        {
+            Name = groups == 1 ? "one group" : $"{groups} groups",
+        };
 
     internal static bool IsRival(string name) =>
         name is "etcd" or "canonical" or "canonical-together"
@@ -38,11 +42,12 @@ internal sealed record ClusterSide(string Name, Func<string, CancellationToken, 
 
         bool isEtcd = name == "etcd";
         (string script, string version) = RivalScript.Require(
-            isEtcd ? "tools/rival-etcd-server/run" : "tools/rival-canonical-raft/run");
+            isEtcd ? "tools/rival-etcd-server/run" : "tools/rival-canonical-raft/run"
+        );
         return isEtcd
             ? new ClusterSide(version, (root, stop) => EtcdCluster.StartAsync(script, nodes, root, stop))
-            : new ClusterSide(
-                name == "canonical" ? version : $"{version}, shared calls",
-                (root, stop) => CanonicalCluster.StartAsync(script, nodes, name != "canonical", root, stop));
+            : new ClusterSide(name == "canonical" ? version : $"{version}, shared calls", (root, stop) =>
+                CanonicalCluster.StartAsync(script, nodes, name != "canonical", root, stop)
+            );
     }
 }

@@ -4,7 +4,9 @@ namespace Graft.Bench.Cluster;
 
 /// <summary>The results of a comparison, as medians over all rounds.</summary>
 internal sealed class ContestResult(
-    IReadOnlyDictionary<int, LimitFigures> limits, IReadOnlyDictionary<ClusterLoad, ClusterRun[]> runs)
+    IReadOnlyDictionary<int, LimitFigures> limits,
+    IReadOnlyDictionary<ClusterLoad, ClusterRun[]> runs
+)
 {
     /// <summary>Returns the hardware limits for a message size, measured in the same rounds.</summary>
     internal LimitFigures LimitsOf(int size) => limits[size];

@@ -5,8 +5,7 @@ namespace Graft.Bench.Cluster;
 /// <summary><c>./bench idle</c>: measures the cost of idle groups.</summary>
 internal static class IdleCommand
 {
-    private const string Usage =
-        """
+    private const string Usage = """
         usage: ./bench idle [--groups N] [--seconds S] [--nodes K]
 
         Starts K nodes as processes, each a member of the same N groups, waits until they have come to rest, and measures
@@ -22,7 +21,11 @@ internal static class IdleCommand
         (int groups, int seconds, int count) = (1000, 20, 3);
         for (int i = 0; i < args.Length; i += 2)
         {
-            if (i + 1 == args.Length || !int.TryParse(args.Span[i + 1], CultureInfo.InvariantCulture, out int value) || value < 1)
+            if (
+                i + 1 == args.Length
+                || !int.TryParse(args.Span[i + 1], CultureInfo.InvariantCulture, out int value)
+                || value < 1
+            )
             {
                 await Console.Error.WriteLineAsync(Usage);
                 return args.Span[i] is "--help" or "-h" ? BenchCommand.Success : BenchCommand.BadArguments;
@@ -48,8 +51,13 @@ internal static class IdleCommand
         return await StoppableRun.RunAsync(async stop =>
         {
             IdleNodes idle = await IdleNodes.MeasureAsync(count, groups, seconds, stop);
-            return $"{count} nodes, {groups} idle groups on each, {seconds} s\n" + string.Join('\n', idle.Share.Select(
-                (share, node) => $"node {node + 1}: {share:0.0%} of a core, {idle.Megabytes[node]:0} MiB"));
+            return $"{count} nodes, {groups} idle groups on each, {seconds} s\n"
+                + string.Join(
+                    '\n',
+                    idle.Share.Select(
+                        (share, node) => $"node {node + 1}: {share:0.0%} of a core, {idle.Megabytes[node]:0} MiB"
+                    )
+                );
         });
     }
 }

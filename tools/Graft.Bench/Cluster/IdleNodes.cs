@@ -31,7 +31,8 @@ internal sealed record IdleNodes(IReadOnlyList<double> Share, IReadOnlyList<doub
                 };
                 nodes.Add(await NodeChild.StartAsync(options, stop));
                 await Console.Error.WriteLineAsync(
-                    $"node {node + 1} of {count} is up after {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s");
+                    $"node {node + 1} of {count} is up after {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s"
+                );
             }
 
             await Task.Delay(Settling, stop);
@@ -41,7 +42,8 @@ internal sealed record IdleNodes(IReadOnlyList<double> Share, IReadOnlyList<doub
             double elapsed = Stopwatch.GetElapsedTime(start).TotalSeconds;
             return new IdleNodes(
                 [.. nodes.Zip(before, (node, taken) => (node.Processor - taken).TotalSeconds / elapsed)],
-                [.. nodes.Select(static node => node.ResidentBytes / 1048576.0)]);
+                [.. nodes.Select(static node => node.ResidentBytes / 1048576.0)]
+            );
         }
         finally
         {

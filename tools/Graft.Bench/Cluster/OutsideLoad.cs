@@ -23,7 +23,9 @@ internal sealed class OutsideLoad(ClusterLoad load, Func<int, IMeasuredCaller> c
         }
 
         Task<(List<long> Done, long Failed)>[] running =
-            [.. callers.Select(each => Task.Run(() => CallAsync(each), CancellationToken.None))];
+        [
+            .. callers.Select(each => Task.Run(() => CallAsync(each), CancellationToken.None)),
+        ];
         double seconds;
         try
         {
@@ -44,7 +46,10 @@ internal sealed class OutsideLoad(ClusterLoad load, Func<int, IMeasuredCaller> c
 
         (List<long> Done, long Failed)[] ended = await Task.WhenAll(running);
         return LoadResult.Of(
-            ended.SelectMany(static each => each.Done), ended.Sum(static each => each.Failed), seconds);
+            ended.SelectMany(static each => each.Done),
+            ended.Sum(static each => each.Failed),
+            seconds
+        );
     }
 
     private async Task<(List<long> Done, long Failed)> CallAsync(IMeasuredCaller each)

@@ -12,7 +12,10 @@ internal sealed class OwnCaller(ulong id, NodeCaller caller, ClusterLoad load) :
     private ulong _number;
 
     public Task<CallEnd> WriteAsync() =>
-        caller.WriteAsync(new WriteCall(WriteForm.Command, default, LedgerCommand.Encode(id, ++_number, id, load.Size)), Timeout);
+        caller.WriteAsync(
+            new WriteCall(WriteForm.Command, default, LedgerCommand.Encode(id, ++_number, id, load.Size)),
+            Timeout
+        );
 
     public Task<CallEnd> ReadAsync() => caller.ReadAsync(load.Consistency, _query, Timeout);
 }

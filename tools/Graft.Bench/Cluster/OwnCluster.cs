@@ -21,7 +21,12 @@ internal sealed class OwnCluster : IMeasuredCluster
     /// <exception cref="IOException">A node didn't start.</exception>
     /// <exception cref="BenchmarkFailedException">No leader was elected.</exception>
     internal static async Task<IMeasuredCluster> StartAsync(
-        int count, string? program, IReadOnlyList<string> extra, string root, CancellationToken cancellation)
+        int count,
+        string? program,
+        IReadOnlyList<string> extra,
+        string root,
+        CancellationToken cancellation
+    )
     {
         var cluster = new OwnCluster();
         try
@@ -57,17 +62,20 @@ internal sealed class OwnCluster : IMeasuredCluster
         {
             { IsInside: true, Read: null } => _nodes[_leader].LoadAsync(load.Order, edge, cancellation),
             { IsInside: true } => throw new BenchmarkFailedException(
-                "Callers inside the leader write. Leave out --read, or --inside."),
+                "Callers inside the leader write. Leave out --read, or --inside."
+            ),
             _ => new OutsideLoad(load, Caller).RunAsync(edge, cancellation),
         };
 
-        IMeasuredCaller Caller(int each) => new OwnCaller(
-            (ulong)each + 1,
-            new NodeCaller(_connections!, load.IsSpread ? each % _nodes.Count : _leader)
-            {
-                Attempt = TimeSpan.FromSeconds(10),
-            },
-            load);
+        IMeasuredCaller Caller(int each) =>
+            new OwnCaller(
+                (ulong)each + 1,
+                new NodeCaller(_connections!, load.IsSpread ? each % _nodes.Count : _leader)
+                {
+                    Attempt = TimeSpan.FromSeconds(10),
+                },
+                load
+            );
     }
 
     public async ValueTask DisposeAsync()

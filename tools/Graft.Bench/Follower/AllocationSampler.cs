@@ -12,7 +12,8 @@ internal sealed class AllocationSampler : EventListener
     private readonly ConcurrentDictionary<string, long> _types = new(StringComparer.Ordinal);
 
     /// <summary>Returns the most frequently sampled types, in descending order.</summary>
-    internal IReadOnlyList<KeyValuePair<string, long>> Take() => [.. _types.OrderByDescending(static type => type.Value).Take(12)];
+    internal IReadOnlyList<KeyValuePair<string, long>> Take() =>
+        [.. _types.OrderByDescending(static type => type.Value).Take(12)];
 
     protected override void OnEventSourceCreated(EventSource eventSource)
     {
@@ -25,7 +26,10 @@ internal sealed class AllocationSampler : EventListener
     protected override void OnEventWritten(EventWrittenEventArgs eventData)
     {
         // The base constructor enables event sources, so events can arrive before this class is fully constructed.
-        if (eventData.EventName?.StartsWith("GCAllocationTick", StringComparison.Ordinal) == true && eventData.Payload?[TypeName] is string type)
+        if (
+            eventData.EventName?.StartsWith("GCAllocationTick", StringComparison.Ordinal) == true
+            && eventData.Payload?[TypeName] is string type
+        )
         {
             _types?.AddOrUpdate(type, 1, static (_, count) => count + 1);
         }

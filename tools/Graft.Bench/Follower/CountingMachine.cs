@@ -18,7 +18,8 @@ internal sealed class CountingMachine : IStateMachine
         return default;
     }
 
-    public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) => new(query);
+    public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
+        new(query);
 
     public ValueTask<IStateImage> CaptureAsync() => new(new Nothing());
 
@@ -29,8 +30,6 @@ internal sealed class CountingMachine : IStateMachine
     {
         public ValueTask WriteAsync(Stream image, CancellationToken cancellation) => default;
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

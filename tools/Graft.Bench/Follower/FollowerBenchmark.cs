@@ -47,12 +47,28 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
     {
         byte[] command = new byte[PayloadBytes - EntryEnvelope.SizeOf(WriteForm.Command, hasSession: false, 0)];
         new EntryEnvelope(WriteForm.Command, 1, 2, 0, 0, 0, 0).Write(command, _payload);
-        var seams = new NodeSeams { Disk = new FileDisk(directory), Time = SuspendAwareTime.Instance, Network = new SocketNetwork(), Seed = 1 };
-        _runtime = NodeRuntime.Open(seams, new NodeIdentity(Ends.Cluster, Ends.To), "./bench follower", segmentBytes: 16 << 20);
+        var seams = new NodeSeams
+        {
+            Disk = new FileDisk(directory),
+            Time = SuspendAwareTime.Instance,
+            Network = new SocketNetwork(),
+            Seed = 1,
+        };
+        _runtime = NodeRuntime.Open(
+            seams,
+            new NodeIdentity(Ends.Cluster, Ends.To),
+            "./bench follower",
+            segmentBytes: 16 << 20
+        );
 
         // Use a long election timeout: there are no heartbeats, and no messages at all between measurements.
         var settings = new GroupSettings { SnapshotLogBytes = SnapshotEntries * PayloadBytes };
-        var setup = new GroupSetup { Machine = _machine, Settings = settings, ElectionTimeout = TimeSpan.FromMinutes(10) };
+        var setup = new GroupSetup
+        {
+            Machine = _machine,
+            Settings = settings,
+            ElectionTimeout = TimeSpan.FromMinutes(10),
+        };
         _runtime.Start(this, group => group == Group ? setup : null);
         _actor = _runtime.FindOrCreate(Group)!;
 
@@ -88,7 +104,12 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
 
         // All but the last two appends are certainly committed, but may not be applied yet, because acknowledgements
         // wait only for the log.
-        long applied = commands + ((long)(count - (2 * entries)) * (PayloadBytes - EntryEnvelope.SizeOf(WriteForm.Command, hasSession: false, 0)));
+        long applied =
+            commands
+            + (
+                (long)(count - (2 * entries))
+                * (PayloadBytes - EntryEnvelope.SizeOf(WriteForm.Command, hasSession: false, 0))
+            );
         bool isApplied = SpinWait.SpinUntil(() => _machine.Bytes >= applied, Patience);
         return isApplied
             ? new FollowerReport.Row(entries, appends, count / elapsed.TotalSeconds, (double)allocated / appends)
@@ -110,11 +131,10 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
 
     Incarnation IPeers.IncarnationOf(NodeId node) => Ends.FromIncarnation;
 
-    void IPeers.FetchSnapshot(GroupActor group, Snapshot snapshot, NodeId from) => throw new InvalidOperationException("Nobody offers a snapshot.");
+    void IPeers.FetchSnapshot(GroupActor group, Snapshot snapshot, NodeId from) =>
+        throw new InvalidOperationException("Nobody offers a snapshot.");
 
-    void IPeers.AbandonSnapshot(GroupId group, EntryId last)
-    {
-    }
+    void IPeers.AbandonSnapshot(GroupId group, EntryId last) { }
 
     public async ValueTask DisposeAsync()
     {
@@ -123,7 +143,12 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
     }
 
     private WireEntry Entry(EntryKind kind, ReadOnlyMemory<byte> payload, int place) =>
-        new((byte)kind, EntryChecksum.Of(new EntryId(Term, _last.Index + (ulong)place), kind, payload.Span), false, payload);
+        new(
+            (byte)kind,
+            EntryChecksum.Of(new EntryId(Term, _last.Index + (ulong)place), kind, payload.Span),
+            false,
+            payload
+        );
 
     private void Append(ReadOnlySpan<WireEntry> entries, Membership? membership)
     {
@@ -152,8 +177,10 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
         _outbox.EndWrite();
         foreach (PeerMessage decoded in _decoded)
         {
-            _actor.Receive(WireMessage.Take(decoded, _messages, _runtime.EntryBytesMax)
-                ?? throw new BenchmarkFailedException("An entry did not come out of its frame as it went in."));
+            _actor.Receive(
+                WireMessage.Take(decoded, _messages, _runtime.EntryBytesMax)
+                    ?? throw new BenchmarkFailedException("An entry did not come out of its frame as it went in.")
+            );
         }
 
         _decoded.Clear();
@@ -162,7 +189,9 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
         {
             if (!_acknowledged.WaitOne(Patience))
             {
-                throw new BenchmarkFailedException($"The follower has not acknowledged entry {last} in {Patience.TotalSeconds:0} s; its failure: {_runtime.Failed.Status}.");
+                throw new BenchmarkFailedException(
+                    $"The follower has not acknowledged entry {last} in {Patience.TotalSeconds:0} s; its failure: {_runtime.Failed.Status}."
+                );
             }
         }
     }

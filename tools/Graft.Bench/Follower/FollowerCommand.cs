@@ -7,8 +7,7 @@ namespace Graft.Bench.Follower;
 /// <summary><c>./bench follower</c>: measures the garbage that a follower allocates per entry.</summary>
 internal static class FollowerCommand
 {
-    private const string Usage =
-        """
+    private const string Usage = """
         usage: ./bench follower [options]
 
         Feeds a follower with the frames of a leader, in one process, and counts what the process allocates: decoding, the group's actor,
@@ -41,7 +40,9 @@ internal static class FollowerCommand
                 case "--types":
                     hasTypes = true;
                     break;
-                case "--appends" when int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out appends) && appends is >= 10 and <= 1_000_000:
+                case "--appends"
+                    when int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out appends)
+                        && appends is >= 10 and <= 1_000_000:
                     i++;
                     break;
                 case "--dir" when Directory.Exists(value):
@@ -52,7 +53,9 @@ internal static class FollowerCommand
                     await Console.Out.WriteLineAsync(Usage);
                     return BenchCommand.Success;
                 default:
-                    await Console.Error.WriteLineAsync($"'{args.Span[i]} {value}' is no option of ./bench follower.\n\n{Usage}");
+                    await Console.Error.WriteLineAsync(
+                        $"'{args.Span[i]} {value}' is no option of ./bench follower.\n\n{Usage}"
+                    );
                     return BenchCommand.BadArguments;
             }
         }
@@ -60,10 +63,13 @@ internal static class FollowerCommand
         try
         {
             FollowerReport report = await MeasureAsync(directory, appends, hasTypes);
-            await Console.Out.WriteLineAsync(isJson ? JsonSerializer.Serialize(report, BenchCommand.Json) : report.ToText());
+            await Console.Out.WriteLineAsync(
+                isJson ? JsonSerializer.Serialize(report, BenchCommand.Json) : report.ToText()
+            );
             return BenchCommand.Success;
         }
-        catch (Exception exception) when (exception is BenchmarkFailedException or StorageFailedException or IOException)
+        catch (Exception exception)
+            when (exception is BenchmarkFailedException or StorageFailedException or IOException)
         {
             await Console.Error.WriteLineAsync(exception.Message);
             return BenchCommand.Failure;

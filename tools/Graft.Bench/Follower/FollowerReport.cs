@@ -12,23 +12,33 @@ internal sealed record FollowerReport(int PayloadBytes, IReadOnlyList<FollowerRe
     /// The marginal allocation per entry: the difference in bytes between the largest and the smallest append, divided
     /// by their difference in entries.
     /// </summary>
-    public double BytesPerEntry => (Rows[^1].BytesPerAppend - Rows[0].BytesPerAppend) / (Rows[^1].Entries - Rows[0].Entries);
+    public double BytesPerEntry =>
+        (Rows[^1].BytesPerAppend - Rows[0].BytesPerAppend) / (Rows[^1].Entries - Rows[0].Entries);
 
     internal string ToText()
     {
         var text = new StringBuilder();
-        text.AppendLine(CultureInfo.InvariantCulture, $"a follower's way from the frame to the state machine, entries of {PayloadBytes} bytes, one append at a time");
+        text.AppendLine(
+            CultureInfo.InvariantCulture,
+            $"a follower's way from the frame to the state machine, entries of {PayloadBytes} bytes, one append at a time"
+        );
         text.AppendLine("entries per append  appends    entries/s  bytes allocated per append");
         foreach (Row row in Rows)
         {
-            text.AppendLine(CultureInfo.InvariantCulture, $"{row.Entries,18}  {row.Appends,7:N0}  {row.PerSecond,11:N0}  {row.BytesPerAppend,26:N0}");
+            text.AppendLine(
+                CultureInfo.InvariantCulture,
+                $"{row.Entries, 18}  {row.Appends, 7:N0}  {row.PerSecond, 11:N0}  {row.BytesPerAppend, 26:N0}"
+            );
             foreach ((string type, long samples) in row.Types ?? [])
             {
-                text.AppendLine(CultureInfo.InvariantCulture, $"{samples,26:N0} × {type}");
+                text.AppendLine(CultureInfo.InvariantCulture, $"{samples, 26:N0} × {type}");
             }
         }
 
-        text.Append(CultureInfo.InvariantCulture, $"per entry: {BytesPerEntry:0.00} bytes, the difference of the first row and the last");
+        text.Append(
+            CultureInfo.InvariantCulture,
+            $"per entry: {BytesPerEntry:0.00} bytes, the difference of the first row and the last"
+        );
         return text.ToString();
     }
 

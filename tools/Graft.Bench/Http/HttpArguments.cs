@@ -6,8 +6,7 @@ namespace Graft.Bench.Http;
 /// <summary>The arguments of <c>./bench http</c>.</summary>
 internal sealed record HttpArguments
 {
-    internal const string Usage =
-        """
+    internal const string Usage = """
         usage: ./bench http [options]
 
         Measures three servers, each a process of its own, with data on disk and real flushes, over HTTP in rqlite's dialect. Clients are
@@ -41,7 +40,11 @@ internal sealed record HttpArguments
 
     internal bool IsJson { get; init; }
 
-    internal static bool TryParse(ReadOnlySpan<string> args, out HttpArguments arguments, [NotNullWhen(false)] out string? error)
+    internal static bool TryParse(
+        ReadOnlySpan<string> args,
+        out HttpArguments arguments,
+        [NotNullWhen(false)] out string? error
+    )
     {
         const string Rqlite = "rqlite=";
         arguments = new HttpArguments();
@@ -64,10 +67,17 @@ internal sealed record HttpArguments
                 case "--rounds" when TryNumber(value, 99, out int rounds):
                     arguments = arguments with { Rounds = rounds };
                     break;
-                case "--seconds" when double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds) && seconds is >= 0.1 and <= 600:
+                case "--seconds"
+                    when double.TryParse(
+                        value,
+                        NumberStyles.AllowDecimalPoint,
+                        CultureInfo.InvariantCulture,
+                        out double seconds
+                    ) && seconds is >= 0.1 and <= 600:
                     arguments = arguments with { Seconds = seconds };
                     break;
-                case "--rival" when value.StartsWith(Rqlite, StringComparison.Ordinal) && File.Exists(value[Rqlite.Length..]):
+                case "--rival"
+                    when value.StartsWith(Rqlite, StringComparison.Ordinal) && File.Exists(value[Rqlite.Length..]):
                     arguments = arguments with { Rival = value[Rqlite.Length..], OtherBuild = null };
                     break;
                 case "--rival" when OwnHttpCluster.FindOtherBuild(value) is { } build:
@@ -108,5 +118,7 @@ internal sealed record HttpArguments
     }
 
     internal static bool TryNumber(string value, int most, out int number) =>
-        int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out number) && number >= 1 && number <= most;
+        int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out number)
+        && number >= 1
+        && number <= most;
 }

@@ -27,7 +27,11 @@ internal sealed class HttpCaller : IDisposable
     internal HttpCaller(Uri url)
     {
         _url = url;
-        _socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = (int)Patience.TotalMilliseconds };
+        _socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+        {
+            NoDelay = true,
+            ReceiveTimeout = (int)Patience.TotalMilliseconds,
+        };
         _socket.Connect(IPAddress.Parse(url.Host), url.Port);
     }
 
@@ -56,11 +60,12 @@ internal sealed class HttpCaller : IDisposable
     {
         string request = string.Create(
             CultureInfo.InvariantCulture,
-            $"POST {target} HTTP/1.1\r\nHost: {_url.Authority}\r\n{Login}Content-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}");
+            $"POST {target} HTTP/1.1\r\nHost: {_url.Authority}\r\n{Login}Content-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}"
+        );
         _buffer = _buffer.Length < request.Length ? new byte[request.Length * 2] : _buffer;
         int count = Encoding.ASCII.GetBytes(request, _buffer);
         SentAt = Stopwatch.GetTimestamp();
-        for (int sent = 0; sent < count;)
+        for (int sent = 0; sent < count; )
         {
             sent += _socket.Send(_buffer.AsSpan(sent, count - sent));
         }
@@ -72,8 +77,8 @@ internal sealed class HttpCaller : IDisposable
     /// <returns>Whether the response is complete.</returns>
     /// <exception cref="BenchmarkFailedException">The server rejected the request, or a statement failed.</exception>
     /// <exception cref="SocketException">The connection was lost.</exception>
-    internal bool Receive() => TryReceive(out int status)
-        && (status == 200 && Answer.IndexOf("\"error\""u8) < 0 ? true : throw Refused());
+    internal bool Receive() =>
+        TryReceive(out int status) && (status == 200 && Answer.IndexOf("\"error\""u8) < 0 ? true : throw Refused());
 
     /// <summary>Waits for more of the response, accepting any status.</summary>
     /// <param name="status">The HTTP status, once the response is complete.</param>
@@ -112,6 +117,10 @@ internal sealed class HttpCaller : IDisposable
         int at = answer[..head].IndexOf(name);
         return at < 0
             ? answer.EndsWith(EndOfChunks)
-            : int.Parse(answer[(at + name.Length)..][..answer[(at + name.Length)..].IndexOf("\r\n"u8)], CultureInfo.InvariantCulture) <= answer.Length - head - EndOfHead.Length;
+            : int.Parse(
+                answer[(at + name.Length)..][..answer[(at + name.Length)..].IndexOf("\r\n"u8)],
+                CultureInfo.InvariantCulture
+            )
+                <= answer.Length - head - EndOfHead.Length;
     }
 }

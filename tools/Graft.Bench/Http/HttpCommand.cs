@@ -58,10 +58,18 @@ internal static class HttpCommand
                     foreach ((string name, IHttpCluster cluster, Dictionary<int, List<HttpRun>> runs) in sides)
                     {
                         HttpRun run = await HttpLoad.RunAsync(
-                            cluster.Leader, clients, arguments.Rows, arguments.Seconds, cancellation);
+                            cluster.Leader,
+                            clients,
+                            arguments.Rows,
+                            arguments.Seconds,
+                            cancellation
+                        );
                         runs[clients].Add(run);
-                        await Console.Error.WriteLineAsync(FormattableString.Invariant(
-                            $"round {round} of {arguments.Rounds}, {name}, {clients} clients: {run.PerSecond:N0}/s"));
+                        await Console.Error.WriteLineAsync(
+                            FormattableString.Invariant(
+                                $"round {round} of {arguments.Rounds}, {name}, {clients} clients: {run.PerSecond:N0}/s"
+                            )
+                        );
                     }
                 }
             }
@@ -70,8 +78,14 @@ internal static class HttpCommand
                 arguments.Rows,
                 arguments.Rounds,
                 arguments.Seconds,
-                [.. counts.Select(clients => new HttpReport.Row(
-                    clients, MedianOf(sides[0].Runs[clients]), sides.Count > 1 ? MedianOf(sides[1].Runs[clients]) : null))])
+                [
+                    .. counts.Select(clients => new HttpReport.Row(
+                        clients,
+                        MedianOf(sides[0].Runs[clients]),
+                        sides.Count > 1 ? MedianOf(sides[1].Runs[clients]) : null
+                    )),
+                ]
+            )
             {
                 RivalName = sides[^1].Name,
             };
@@ -90,8 +104,10 @@ internal static class HttpCommand
             sides.Add((name, cluster, counts.ToDictionary(static clients => clients, static _ => new List<HttpRun>())));
     }
 
-    private static HttpRun MedianOf(List<HttpRun> runs) => new(
-        Median.Of(runs.Select(static run => run.PerSecond)),
-        Median.Of(runs.Select(static run => run.P50)),
-        Median.Of(runs.Select(static run => run.P99)));
+    private static HttpRun MedianOf(List<HttpRun> runs) =>
+        new(
+            Median.Of(runs.Select(static run => run.PerSecond)),
+            Median.Of(runs.Select(static run => run.P50)),
+            Median.Of(runs.Select(static run => run.P99))
+        );
 }

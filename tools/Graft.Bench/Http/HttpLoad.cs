@@ -21,9 +21,7 @@ internal static class HttpLoad
         using (var caller = new HttpCaller(new Uri(server, "/db/execute")))
         {
             caller.Send("[\"CREATE TABLE bench (id INTEGER PRIMARY KEY, n INTEGER, t TEXT)\"]");
-            while (!caller.Receive())
-            {
-            }
+            while (!caller.Receive()) { }
         }
 
         await RunAsync(server, WarmingClients, rows: 1, WarmingSeconds, cancellation);
@@ -34,13 +32,24 @@ internal static class HttpLoad
     /// servers.
     /// </summary>
     /// <exception cref="BenchmarkFailedException">A request failed.</exception>
-    internal static async Task<HttpRun> RunAsync(Uri server, int clients, int rows, double seconds, CancellationToken cancellation)
+    internal static async Task<HttpRun> RunAsync(
+        Uri server,
+        int clients,
+        int rows,
+        double seconds,
+        CancellationToken cancellation
+    )
     {
         var url = new Uri(server, rows > 1 ? "/db/execute?transaction" : "/db/execute");
         bool isMeasured = false;
         bool goesOn = true;
         var done = new List<long>();
-        Task running = Task.Factory.StartNew(Loop, cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Task running = Task.Factory.StartNew(
+            Loop,
+            cancellation,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
         double measured;
         try
         {
@@ -85,7 +94,9 @@ internal static class HttpLoad
                         Socket.Select(answered, null, null, HttpCaller.Patience);
                         if (answered.Count == 0)
                         {
-                            throw new BenchmarkFailedException($"{url} answered nobody for {HttpCaller.Patience.TotalSeconds:0} s.");
+                            throw new BenchmarkFailedException(
+                                $"{url} answered nobody for {HttpCaller.Patience.TotalSeconds:0} s."
+                            );
                         }
                     }
 
@@ -129,7 +140,11 @@ internal static class HttpLoad
         var body = new StringBuilder("[");
         for (int row = 0; row < rows; row++)
         {
-            body.Append(row == 0 ? "" : ",").Append(CultureInfo.InvariantCulture, $"[\"INSERT INTO bench(n, t) VALUES (?, ?)\",{number},\"{Text}\"]");
+            body.Append(row == 0 ? "" : ",")
+                .Append(
+                    CultureInfo.InvariantCulture,
+                    $"[\"INSERT INTO bench(n, t) VALUES (?, ?)\",{number},\"{Text}\"]"
+                );
         }
 
         return body.Append(']').ToString();

@@ -16,7 +16,10 @@ internal sealed record HttpReport(int RowsEach, int Rounds, double Seconds, IRea
     internal string ToText()
     {
         var text = new StringBuilder();
-        text.AppendLine(CultureInfo.InvariantCulture, $"inserts over HTTP: 3 nodes, {RowsEach} rows in a request, {Rounds} rounds of {Seconds:0.0} s of each in turns; the median round");
+        text.AppendLine(
+            CultureInfo.InvariantCulture,
+            $"inserts over HTTP: 3 nodes, {RowsEach} rows in a request, {Rounds} rounds of {Seconds:0.0} s of each in turns; the median round"
+        );
         text.AppendLine();
         text.AppendLine("clients  whose   requests/s     rows/s    ratio   p50 ms   p99 ms");
         foreach (Row row in Rows)
@@ -30,9 +33,11 @@ internal sealed record HttpReport(int RowsEach, int Rounds, double Seconds, IRea
 
         return text.ToString().TrimEnd();
 
-        void Append(int clients, string whose, HttpRun run, double? ratio) => text.AppendLine(
-            CultureInfo.InvariantCulture,
-            $"{clients,7}  {whose,-6} {run.PerSecond,11:N0} {run.PerSecond * RowsEach,10:N0} {(ratio is { } times ? times.ToString("0.00", CultureInfo.InvariantCulture) + " ×" : ""),8} {run.P50,8:0.00} {run.P99,8:0.00}");
+        void Append(int clients, string whose, HttpRun run, double? ratio) =>
+            text.AppendLine(
+                CultureInfo.InvariantCulture,
+                $"{clients, 7}  {whose, -6} {run.PerSecond, 11:N0} {run.PerSecond * RowsEach, 10:N0} {(ratio is { } times ? times.ToString("0.00", CultureInfo.InvariantCulture) + " ×" : ""), 8} {run.P50, 8:0.00} {run.P99, 8:0.00}"
+            );
     }
 
     /// <param name="Clients">The number of concurrent clients.</param>

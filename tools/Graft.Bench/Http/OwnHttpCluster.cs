@@ -37,7 +37,20 @@ internal sealed class OwnHttpCluster : IHttpCluster
             {
                 string[] peer = founder is null ? ["--bootstrap"] : ["-c", founder];
                 var server = ServerChild.Start(
-                    "dotnet", [program, "start", "127.0.0.1:0", .. peer, "--data", Path.Join(root, $"own{node}"), "--log-level", "warn", "--json", "--tied"]);
+                    "dotnet",
+                    [
+                        program,
+                        "start",
+                        "127.0.0.1:0",
+                        .. peer,
+                        "--data",
+                        Path.Join(root, $"own{node}"),
+                        "--log-level",
+                        "warn",
+                        "--json",
+                        "--tied",
+                    ]
+                );
                 cluster._servers.Add(server);
                 using JsonDocument ready = JsonDocument.Parse(await server.ReadLineAsync(cancellation));
                 founder ??= ready.RootElement.GetProperty("address").GetString();

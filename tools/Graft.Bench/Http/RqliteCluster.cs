@@ -33,12 +33,21 @@ internal sealed class RqliteCluster : IHttpCluster
             for (int node = 0; node < Nodes; node++)
             {
                 string[] join = node == 0 ? [] : ["-join", At(ports[joined])];
-                cluster._servers.Add(ServerChild.Start(
-                    program,
-                    [
-                        "-node-id", string.Create(CultureInfo.InvariantCulture, $"n{node}"), "-http-addr", At(ports[2 * node]), "-raft-addr", At(ports[(2 * node) + 1]), .. join,
-                        Path.Join(root, $"rqlite{node}"),
-                    ]));
+                cluster._servers.Add(
+                    ServerChild.Start(
+                        program,
+                        [
+                            "-node-id",
+                            string.Create(CultureInfo.InvariantCulture, $"n{node}"),
+                            "-http-addr",
+                            At(ports[2 * node]),
+                            "-raft-addr",
+                            At(ports[(2 * node) + 1]),
+                            .. join,
+                            Path.Join(root, $"rqlite{node}"),
+                        ]
+                    )
+                );
                 await cluster.AwaitReadyAsync(http, new Uri($"http://{At(ports[2 * node])}/readyz"), cancellation);
             }
 

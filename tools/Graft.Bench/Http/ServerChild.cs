@@ -67,7 +67,8 @@ internal sealed class ServerChild : IAsyncDisposable
         patience.CancelAfter(Patience);
         try
         {
-            return await _process.StandardOutput.ReadLineAsync(patience.Token) ?? throw new IOException($"A server ended. {Errors()}");
+            return await _process.StandardOutput.ReadLineAsync(patience.Token)
+                ?? throw new IOException($"A server ended. {Errors()}");
         }
         catch (OperationCanceledException late) when (!cancellation.IsCancellationRequested)
         {

@@ -40,7 +40,9 @@ internal sealed class MachineLimits : IDisposable
         _flush.Add(Median.Of(_files[0].Measure(_bytes, _duration)));
         double[] each = new double[Files];
         Thread[] threads =
-            [.. _files.Select((file, at) => new Thread(() => each[at] = Median.Of(file.Measure(_bytes, _duration))))];
+        [
+            .. _files.Select((file, at) => new Thread(() => each[at] = Median.Of(file.Measure(_bytes, _duration)))),
+        ];
         Array.ForEach(threads, static thread => thread.Start());
         Array.ForEach(threads, static thread => thread.Join());
         _flushTogether.Add(Median.Of(each));

@@ -28,10 +28,10 @@ internal sealed class PingPong : IDisposable
 
     /// <summary>Returns the time of each round trip within the duration, in microseconds.</summary>
     internal List<double> Measure(TimeSpan duration) => Repeated.Measure(duration, () =>
-    {
-        _caller.Send(_message);
-        Receive(_caller, _message);
-    });
+        {
+            _caller.Send(_message);
+            Receive(_caller, _message);
+        });
 
     public void Dispose()
     {
@@ -51,7 +51,7 @@ internal sealed class PingPong : IDisposable
 
     private static bool Receive(Socket socket, byte[] message)
     {
-        for (int received = 0; received < message.Length;)
+        for (int received = 0; received < message.Length; )
         {
             int more = socket.Receive(message.AsSpan(received));
             if (more == 0)

@@ -9,8 +9,7 @@ namespace Graft.Bench.Locks;
 /// </summary>
 internal static class LocksCommand
 {
-    private const string Usage =
-        """
+    private const string Usage = """
         usage: ./bench locks
 
         Starts three nodes in this process, on the disk and on ports of this machine, and measures for 3 s each:
@@ -66,7 +65,9 @@ internal static class LocksCommand
     {
         var options = new NodeOptions
         {
-            DataDirectory = directory, Listen = new NodeAddress("127.0.0.1", 0), Found = first is null,
+            DataDirectory = directory,
+            Listen = new NodeAddress("127.0.0.1", 0),
+            Found = first is null,
         };
         if (first is not null)
         {
@@ -84,7 +85,8 @@ internal static class LocksCommand
         await (await locks.AcquireAsync("warm")).DisposeAsync();
         long began = Stopwatch.GetTimestamp();
         int[] counts = await Task.WhenAll(
-            Enumerable.Range(0, callers).Select(caller => Task.Run(() => CountAsync(caller))));
+            Enumerable.Range(0, callers).Select(caller => Task.Run(() => CountAsync(caller)))
+        );
         double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
         Console.WriteLine($"{what}: {counts.Sum() / seconds:N0} locks taken and given back per second");
 
@@ -122,8 +124,8 @@ internal static class LocksCommand
     {
         public ValueTask ApplyAsync(CommandBatch batch) => default;
 
-        public ValueTask<ReadOnlyMemory<byte>> QueryAsync(
-            ReadOnlyMemory<byte> query, CancellationToken cancellation) => default;
+        public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
+            default;
 
         public ValueTask<IStateImage> CaptureAsync() => throw new NotSupportedException();
 

@@ -34,7 +34,8 @@ internal sealed class Appender : ILogCompletion, IValueTaskSource
 
     void ILogCompletion.Durable(LogWrite write, FlushToken token) => _done.SetResult(true);
 
-    void ILogCompletion.NoSpace(LogWrite write) => _done.SetException(new BenchmarkFailedException("The disk is full."));
+    void ILogCompletion.NoSpace(LogWrite write) =>
+        _done.SetException(new BenchmarkFailedException("The disk is full."));
 
     void ILogCompletion.Failed(LogWrite write, Exception why) => _done.SetException(why);
 
@@ -42,6 +43,10 @@ internal sealed class Appender : ILogCompletion, IValueTaskSource
 
     ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => _done.GetStatus(token);
 
-    void IValueTaskSource.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
-        _done.OnCompleted(continuation, state, token, flags);
+    void IValueTaskSource.OnCompleted(
+        Action<object?> continuation,
+        object? state,
+        short token,
+        ValueTaskSourceOnCompletedFlags flags
+    ) => _done.OnCompleted(continuation, state, token, flags);
 }

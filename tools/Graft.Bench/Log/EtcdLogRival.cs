@@ -32,13 +32,23 @@ internal sealed class EtcdLogRival
         (int status, string output, string errors) = RivalScript.Execute(
             _script,
             [
-                "--dir", directory, "--size", Text(size), "--batch", Text(batch),
-                "--seconds", duration.TotalSeconds.ToString("0.###", CultureInfo.InvariantCulture),
-            ]);
+                "--dir",
+                directory,
+                "--size",
+                Text(size),
+                "--batch",
+                Text(batch),
+                "--seconds",
+                duration.TotalSeconds.ToString("0.###", CultureInfo.InvariantCulture),
+            ]
+        );
         Directory.Delete(directory, recursive: true);
-        return status == 0 && double.TryParse(output, NumberStyles.Float, CultureInfo.InvariantCulture, out double median)
+        return
+            status == 0 && double.TryParse(output, NumberStyles.Float, CultureInfo.InvariantCulture, out double median)
             ? median
-            : throw new BenchmarkFailedException($"Expected {Script} to print microseconds; it ended with status {status}. {errors.Trim()}");
+            : throw new BenchmarkFailedException(
+                $"Expected {Script} to print microseconds; it ended with status {status}. {errors.Trim()}"
+            );
     }
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);

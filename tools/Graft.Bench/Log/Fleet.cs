@@ -49,12 +49,14 @@ internal sealed record Fleet(Action<Func<bool>> Append, Func<long> Appended, Fun
         _ratios.Add(_rates[^1] / _raws[^1]);
     }
 
-    internal LogReport.FleetRow ToRow() => new(
-        _entries / _seconds,
-        _entries / _flushes,
-        BytesPerFlush,
-        Median.Of(_rates),
-        Median.Of(_raws),
-        Median.Of(_ratios),
-        _processor / _entries);
+    internal LogReport.FleetRow ToRow() =>
+        new(
+            _entries / _seconds,
+            _entries / _flushes,
+            BytesPerFlush,
+            Median.Of(_rates),
+            Median.Of(_raws),
+            Median.Of(_ratios),
+            _processor / _entries
+        );
 }

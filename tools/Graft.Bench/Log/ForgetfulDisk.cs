@@ -7,13 +7,9 @@ internal sealed class ForgetfulDisk : IDisk, IDisposable
 {
     private readonly SortedSet<string> _files = new(StringComparer.Ordinal);
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 
-    public void CreateDirectory(string directory)
-    {
-    }
+    public void CreateDirectory(string directory) { }
 
     public IReadOnlyList<string> ListFiles(string directory) => [];
 
@@ -31,9 +27,7 @@ internal sealed class ForgetfulDisk : IDisk, IDisposable
 
     public void Delete(string file) => _files.Remove(file);
 
-    public void FlushDirectory(string directory)
-    {
-    }
+    public void FlushDirectory(string directory) { }
 
     public IDisposable Lock(string file, string holder) => this;
 
@@ -41,26 +35,16 @@ internal sealed class ForgetfulDisk : IDisk, IDisposable
     {
         public long Length => 0;
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
 
         public int Read(Span<byte> buffer, long offset) => 0;
 
-        public void Write(ReadOnlySpan<byte> data, long offset)
-        {
-        }
+        public void Write(ReadOnlySpan<byte> data, long offset) { }
 
-        public void Write(ReadOnlySpan<ReadOnlyMemory<byte>> pieces, long offset)
-        {
-        }
+        public void Write(ReadOnlySpan<ReadOnlyMemory<byte>> pieces, long offset) { }
 
-        public void Flush()
-        {
-        }
+        public void Flush() { }
 
-        public void SetLength(long length)
-        {
-        }
+        public void SetLength(long length) { }
     }
 }

@@ -6,8 +6,7 @@ namespace Graft.Bench.Log;
 /// <summary>The arguments of <c>./bench log</c>.</summary>
 internal sealed record LogArguments
 {
-    internal const string Usage =
-        """
+    internal const string Usage = """
         usage: ./bench log [options]
 
         Measures the write-ahead log with real flushes, beside the raw limit of the same disk in the same run: a loop that
@@ -47,7 +46,11 @@ internal sealed record LogArguments
 
     internal bool Includes(string part) => Only is null || Only == part;
 
-    internal static bool TryParse(ReadOnlySpan<string> args, out LogArguments arguments, [NotNullWhen(false)] out string? error)
+    internal static bool TryParse(
+        ReadOnlySpan<string> args,
+        out LogArguments arguments,
+        [NotNullWhen(false)] out string? error
+    )
     {
         arguments = new LogArguments();
         error = null;
@@ -91,9 +94,14 @@ internal sealed record LogArguments
         int[] numbers = new int[parts.Length];
         for (int i = 0; i < parts.Length; i++)
         {
-            if (!int.TryParse(parts[i], NumberStyles.None, CultureInfo.InvariantCulture, out numbers[i]) || numbers[i] < least || numbers[i] > most)
+            if (
+                !int.TryParse(parts[i], NumberStyles.None, CultureInfo.InvariantCulture, out numbers[i])
+                || numbers[i] < least
+                || numbers[i] > most
+            )
             {
-                error = $"{option} expects numbers from {least} to {most}, and got '{value}'. Example: {option} {least}";
+                error =
+                    $"{option} expects numbers from {least} to {most}, and got '{value}'. Example: {option} {least}";
             }
         }
 
@@ -102,7 +110,10 @@ internal sealed record LogArguments
 
     private static double SecondsOf(string value, ref string? error)
     {
-        if (!double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds) || seconds is not (>= 0.1 and <= 600))
+        if (
+            !double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
+            || seconds is not (>= 0.1 and <= 600)
+        )
         {
             error = $"--seconds expects a number from 0.1 to 600, and got '{value}'. Example: --seconds 5";
         }
@@ -114,7 +125,8 @@ internal sealed record LogArguments
     {
         if (!Parts.Contains(value, StringComparer.Ordinal))
         {
-            error = $"--only expects {string.Join(", ", Parts[..^1])} or {Parts[^1]}, and got '{value}'. Leave it out to run all.";
+            error =
+                $"--only expects {string.Join(", ", Parts[..^1])} or {Parts[^1]}, and got '{value}'. Leave it out to run all.";
         }
 
         return value;

@@ -12,7 +12,12 @@ internal static class LogBenchmarks
 
     private static readonly int[] EntriesPerBatch = [1, 128];
 
-    private static readonly LogOptions Options = new() { Cluster = new ClusterId(1), Node = new NodeId(1), Salt = 0x5EED_0123_4567_89AB };
+    private static readonly LogOptions Options = new()
+    {
+        Cluster = new ClusterId(1),
+        Node = new NodeId(1),
+        Salt = 0x5EED_0123_4567_89AB,
+    };
 
     internal static LogReport Run(LogArguments arguments)
     {
@@ -33,7 +38,15 @@ internal static class LogBenchmarks
                     Say($"latency, {size} B");
                     foreach (int batch in EntriesPerBatch.Where(batch => batch * size <= 1 << 20))
                     {
-                        report.Latency.Add(Latency(Path.Combine(root, $"latency-{size}-{batch}"), size, batch, arguments.Seconds, rival));
+                        report.Latency.Add(
+                            Latency(
+                                Path.Combine(root, $"latency-{size}-{batch}"),
+                                size,
+                                batch,
+                                arguments.Seconds,
+                                rival
+                            )
+                        );
                     }
                 }
             }
@@ -46,7 +59,12 @@ internal static class LogBenchmarks
                     {
                         Say($"throughput, {appenders} appenders, {size} B");
                         using var benchmark = new ThroughputBenchmark(
-                            Path.Combine(root, $"throughput-{appenders}-{size}"), Options, appenders, Payload(size), TimeSpan.FromSeconds(arguments.Seconds / Rounds));
+                            Path.Combine(root, $"throughput-{appenders}-{size}"),
+                            Options,
+                            appenders,
+                            Payload(size),
+                            TimeSpan.FromSeconds(arguments.Seconds / Rounds)
+                        );
                         report.Throughput.Add(benchmark.Run());
                     }
                 }
@@ -110,8 +128,17 @@ internal static class LogBenchmarks
         log.Close();
         double wake = Median.Of(wakes);
         return new LogReport.LatencyRow(
-            size, batch, bytes.Length, Median.Of(raw), Median.Of(own), Median.Of(own) / Median.Of(raw), wake, Median.Of(caller), (Median.Of(raw) * 1.15) + (2 * wake),
-            rival is null ? null : Median.Of(theirs));
+            size,
+            batch,
+            bytes.Length,
+            Median.Of(raw),
+            Median.Of(own),
+            Median.Of(own) / Median.Of(raw),
+            wake,
+            Median.Of(caller),
+            (Median.Of(raw) * 1.15) + (2 * wake),
+            rival is null ? null : Median.Of(theirs)
+        );
     }
 
     private static LogReport.RecoveryRow Recovery(string root, int mebibytes)
@@ -193,17 +220,33 @@ internal static class LogBenchmarks
         long measured = 1_000_000;
         Append(steady, write, payload, ref steadyIndex, measured, compact: true);
         long allocated = GC.GetAllocatedBytesForCurrentThread() - allocatedBefore;
-        return new LogReport.MemoryRow(entries, after - before, (double)(after - before) / entries, (double)allocated / measured);
+        return new LogReport.MemoryRow(
+            entries,
+            after - before,
+            (double)(after - before) / entries,
+            (double)allocated / measured
+        );
     }
 
-    private static void Append(WriteAheadLog log, LogWrite write, byte[] payload, ref long index, long count, bool compact)
+    private static void Append(
+        WriteAheadLog log,
+        LogWrite write,
+        byte[] payload,
+        ref long index,
+        long count,
+        bool compact
+    )
     {
         for (long done = 0; done < count; done += 100)
         {
             write.Begin(new GroupId(1));
             if (compact && done % 10_000 == 0 && index > 100_000)
             {
-                write.Start = new LogStart(EntryId.Of(1, (ulong)index - 50_000), LogIndex.Zero, ReadOnlyMemory<byte>.Empty);
+                write.Start = new LogStart(
+                    EntryId.Of(1, (ulong)index - 50_000),
+                    LogIndex.Zero,
+                    ReadOnlyMemory<byte>.Empty
+                );
             }
 
             for (int i = 0; i < 100; i++)

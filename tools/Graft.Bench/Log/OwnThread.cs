@@ -21,7 +21,11 @@ internal sealed class OwnThread(WriteAheadLog log, byte[] payload, int batch)
         _write.Begin(new GroupId(1));
         if (_turns++ % 1024 == 1023)
         {
-            _write.Start = new LogStart(EntryId.Of(1, _index - (_index / 2)), LogIndex.Zero, ReadOnlyMemory<byte>.Empty);
+            _write.Start = new LogStart(
+                EntryId.Of(1, _index - (_index / 2)),
+                LogIndex.Zero,
+                ReadOnlyMemory<byte>.Empty
+            );
         }
 
         for (int i = 0; i < batch; i++)

@@ -67,7 +67,14 @@ internal sealed class ThroughputBenchmark : IDisposable
         }
 
         return new LogReport.ThroughputRow(
-            _appenders, _payload.Length, callbacks.ToRow(), tasks.ToRow(), ideal.ToRow(), Median.Of(busy), Median.Of(single));
+            _appenders,
+            _payload.Length,
+            callbacks.ToRow(),
+            tasks.ToRow(),
+            ideal.ToRow(),
+            Median.Of(busy),
+            Median.Of(single)
+        );
     }
 
     private Fleet Callbacks(Action<LogWrite, ILogCompletion> submit, Func<long> flushes, Func<long> bytes)
@@ -79,10 +86,16 @@ internal sealed class ThroughputBenchmark : IDisposable
     private Fleet Tasks(LogWriter writer)
     {
         Appender[] all = Make(group => new Appender(writer, group, _payload));
-        return new Fleet(goesOn => AwaitAll(all, goesOn), () => all.Sum(appender => appender.Appended), () => writer.Flushes, () => writer.Bytes);
+        return new Fleet(
+            goesOn => AwaitAll(all, goesOn),
+            () => all.Sum(appender => appender.Appended),
+            () => writer.Flushes,
+            () => writer.Bytes
+        );
     }
 
-    private T[] Make<T>(Func<GroupId, T> make) => [.. Enumerable.Range(1, _appenders).Select(group => make(new GroupId((ulong)group)))];
+    private T[] Make<T>(Func<GroupId, T> make) =>
+        [.. Enumerable.Range(1, _appenders).Select(group => make(new GroupId((ulong)group)))];
 
     private static void CallAll(CallbackAppender[] all, Func<bool> goesOn)
     {
@@ -108,8 +121,7 @@ internal sealed class ThroughputBenchmark : IDisposable
         do
         {
             fleet.Run(_slice);
-        }
-        while (fleet.Bytes() < WarmBytes && Stopwatch.GetElapsedTime(begin) < WarmMost);
+        } while (fleet.Bytes() < WarmBytes && Stopwatch.GetElapsedTime(begin) < WarmMost);
     }
 
     private double BesideBusyCore(int bytes)

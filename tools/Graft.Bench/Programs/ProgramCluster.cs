@@ -23,9 +23,10 @@ internal sealed class ProgramCluster : IMeasuredCluster
 
     /// <param name="synchronous">The value of SQLite's <c>synchronous</c> pragma.</param>
     /// <param name="isReplicated">Whether the application runs under <c>graft run</c>.</param>
-    internal static ClusterSide Side(string synchronous, bool isReplicated) => new(
-        $"{(isReplicated ? "under graft run" : "alone")}, {synchronous}",
-        (root, stop) => StartAsync(synchronous, isReplicated, root, stop));
+    internal static ClusterSide Side(string synchronous, bool isReplicated) =>
+        new($"{(isReplicated ? "under graft run" : "alone")}, {synchronous}", (root, stop) =>
+            StartAsync(synchronous, isReplicated, root, stop)
+        );
 
     // The fsync count isn't available.
     public Task<long> CountFlushesAsync() => Task.FromResult(0L);
@@ -48,7 +49,11 @@ internal sealed class ProgramCluster : IMeasuredCluster
     }
 
     private static async Task<IMeasuredCluster> StartAsync(
-        string synchronous, bool isReplicated, string root, CancellationToken cancellation)
+        string synchronous,
+        bool isReplicated,
+        string root,
+        CancellationToken cancellation
+    )
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
@@ -64,8 +69,20 @@ internal sealed class ProgramCluster : IMeasuredCluster
                 string[] writer = [Beside("Graft.Bench.dll"), FileWriter.Verb, file, synchronous, port];
                 string[] node =
                 [
-                    Beside("Graft.Cli.dll"), "run", address, "-c", string.Join(',', addresses), "--allow-anonymous",
-                    "--data", Path.Join(home, "data"), "--database", file, "--log-level", "warn", "--", "dotnet",
+                    Beside("Graft.Cli.dll"),
+                    "run",
+                    address,
+                    "-c",
+                    string.Join(',', addresses),
+                    "--allow-anonymous",
+                    "--data",
+                    Path.Join(home, "data"),
+                    "--database",
+                    file,
+                    "--log-level",
+                    "warn",
+                    "--",
+                    "dotnet",
                 ];
                 cluster._processes.Add(ServerChild.Start("dotnet", isReplicated ? [.. node, .. writer] : writer));
             }

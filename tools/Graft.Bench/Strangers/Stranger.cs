@@ -47,14 +47,15 @@ internal sealed class Stranger(int port, int kind, Pauses pauses)
         await pauses.EndAsync(over);
     }
 
-    private Task VisitAsync(NetworkStream node, CancellationToken over) => kind switch
-    {
-        0 => TrickleAsync(node, $"GET /db/query?q=SELECT+1 HTTP/1.1\r\n{Host}X: ", over),
-        1 => TrickleAsync(node, $"{Login}4000\r\n\r\n{{\"name\":\"", over),
-        2 => FloodAsync(node, over),
-        3 => GuessAsync(node, over),
-        _ => TalkNonsenseAsync(node, over),
-    };
+    private Task VisitAsync(NetworkStream node, CancellationToken over) =>
+        kind switch
+        {
+            0 => TrickleAsync(node, $"GET /db/query?q=SELECT+1 HTTP/1.1\r\n{Host}X: ", over),
+            1 => TrickleAsync(node, $"{Login}4000\r\n\r\n{{\"name\":\"", over),
+            2 => FloodAsync(node, over),
+            3 => GuessAsync(node, over),
+            _ => TalkNonsenseAsync(node, over),
+        };
 
     private async Task TrickleAsync(NetworkStream node, string begun, CancellationToken over)
     {

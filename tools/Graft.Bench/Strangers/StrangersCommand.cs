@@ -12,8 +12,7 @@ namespace Graft.Bench.Strangers;
 /// </summary>
 internal static class StrangersCommand
 {
-    private const string Usage =
-        """
+    private const string Usage = """
         usage: ./bench strangers [PAIRS]
 
         Starts a node that asks for logins, and measures one user's writes beside a hundred clients without a login.
@@ -33,8 +32,13 @@ internal static class StrangersCommand
     internal static async Task<int> RunAsync(ReadOnlyMemory<string> args)
     {
         int pairs = 50;
-        if (args.Length > 1 || (args.Length == 1 && !int.TryParse(
-            args.Span[0], NumberStyles.None, CultureInfo.InvariantCulture, out pairs)))
+        if (
+            args.Length > 1
+            || (
+                args.Length == 1
+                && !int.TryParse(args.Span[0], NumberStyles.None, CultureInfo.InvariantCulture, out pairs)
+            )
+        )
         {
             await Console.Error.WriteLineAsync(Usage);
             return args.Span[0] is "--help" or "-h" ? BenchCommand.Success : BenchCommand.BadArguments;
@@ -58,13 +62,36 @@ internal static class StrangersCommand
         await File.WriteAllTextAsync(secret, Convert.ToHexString(RandomNumberGenerator.GetBytes(32)));
         await File.WriteAllTextAsync(password, Password);
         await using ServerChild node = Start(
-            "start", "127.0.0.1:0", "--bootstrap", "--data", Path.Join(root, "data"), "--secret-file", secret,
-            "--log-level", "error", "--json", "--tied");
+            "start",
+            "127.0.0.1:0",
+            "--bootstrap",
+            "--data",
+            Path.Join(root, "data"),
+            "--secret-file",
+            secret,
+            "--log-level",
+            "error",
+            "--json",
+            "--tied"
+        );
         using JsonDocument ready = JsonDocument.Parse(await node.ReadLineAsync(CancellationToken.None));
         string address = ready.RootElement.GetProperty("address").GetString()!;
-        await using (ServerChild adding = Start(
-            "user", "add", "ada", "read", "write", "--new-password-file", password, "-c", address,
-            "--secret-file", secret, "--json"))
+        await using (
+            ServerChild adding = Start(
+                "user",
+                "add",
+                "ada",
+                "read",
+                "write",
+                "--new-password-file",
+                password,
+                "-c",
+                address,
+                "--secret-file",
+                secret,
+                "--json"
+            )
+        )
         {
             await adding.ReadLineAsync(CancellationToken.None);
         }
@@ -75,7 +102,9 @@ internal static class StrangersCommand
         var pauses = new Pauses();
         using var over = new CancellationTokenSource();
         Stranger[] all =
-            [.. Enumerable.Range(0, Strangers).Select(i => new Stranger(url.Port, i % Stranger.Kinds, pauses))];
+        [
+            .. Enumerable.Range(0, Strangers).Select(i => new Stranger(url.Port, i % Stranger.Kinds, pauses)),
+        ];
         Task[] visiting = [.. all.Select(stranger => stranger.RunAsync(over.Token))];
 
         // Use a dedicated thread, so that the measurement doesn't queue behind this process's unauthenticated clients.
@@ -83,7 +112,8 @@ internal static class StrangersCommand
             () => Measure(user, pauses, pairs),
             CancellationToken.None,
             TaskCreationOptions.LongRunning,
-            TaskScheduler.Default);
+            TaskScheduler.Default
+        );
         (List<double> alone, List<double> beside) = await measuring;
         await over.CancelAsync();
         await Task.WhenAll(visiting);
@@ -133,9 +163,7 @@ internal static class StrangersCommand
     private static void Write(HttpCaller user, string statements)
     {
         user.Send(statements);
-        while (!user.Receive())
-        {
-        }
+        while (!user.Receive()) { }
     }
 
     private static ServerChild Start(params string[] typed) =>

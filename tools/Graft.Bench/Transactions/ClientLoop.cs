@@ -7,24 +7,26 @@ namespace Graft.Bench.Transactions;
 internal static class ClientLoop
 {
     /// <summary>Runs the clients until all have finished.</summary>
-    internal static Task RunAsync(IReadOnlyList<LoopClient> clients) => Task.Factory.StartNew(
-        () =>
-        {
-            try
+    internal static Task RunAsync(IReadOnlyList<LoopClient> clients) =>
+        Task.Factory.StartNew(
+            () =>
             {
-                Run(clients.ToDictionary(static client => client.Socket));
-            }
-            finally
-            {
-                foreach (LoopClient client in clients)
+                try
                 {
-                    client.Dispose();
+                    Run(clients.ToDictionary(static client => client.Socket));
                 }
-            }
-        },
-        CancellationToken.None,
-        TaskCreationOptions.LongRunning,
-        TaskScheduler.Default);
+                finally
+                {
+                    foreach (LoopClient client in clients)
+                    {
+                        client.Dispose();
+                    }
+                }
+            },
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
 
     private static void Run(Dictionary<Socket, LoopClient> clients)
     {

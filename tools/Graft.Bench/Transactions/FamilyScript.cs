@@ -18,9 +18,7 @@ internal sealed class FamilyScript : TransactionScript
 
     internal override int Length => Children + 2;
 
-    internal override void Renew()
-    {
-    }
+    internal override void Renew() { }
 
     internal override ScriptStatement? Next(int step, long last)
     {
@@ -39,12 +37,14 @@ internal sealed class FamilyScript : TransactionScript
                     "SELECT child.id, child.n FROM parent JOIN child ON child.parent = parent.id WHERE parent.id = ? "
                         + "ORDER BY child.id",
                     true,
-                    _parent);
+                    _parent
+                );
             default:
                 return last == _firstChild
                     ? null
                     : throw new BenchmarkFailedException(
-                        $"The first child of {_parent} was inserted as {_firstChild} and read as {last}.");
+                        $"The first child of {_parent} was inserted as {_firstChild} and read as {last}."
+                    );
         }
     }
 

@@ -22,7 +22,11 @@ internal sealed class LoadWindow
     /// <param name="processorTime">Returns the servers' CPU time so far.</param>
     /// <returns>The actual measurement time in seconds.</returns>
     internal async Task<double> RunAsync(
-        Task load, double seconds, CancellationToken cancellation, Func<TimeSpan>? processorTime = null)
+        Task load,
+        double seconds,
+        CancellationToken cancellation,
+        Func<TimeSpan>? processorTime = null
+    )
     {
         try
         {

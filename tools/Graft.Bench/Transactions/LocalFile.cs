@@ -10,8 +10,7 @@ namespace Graft.Bench.Transactions;
 internal sealed class LocalFile
 {
     // Every commit is synced. A client waits up to a minute for the write lock.
-    private const string Settings =
-        "PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL; PRAGMA busy_timeout=60000";
+    private const string Settings = "PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL; PRAGMA busy_timeout=60000";
 
     private readonly string _path;
 
@@ -28,15 +27,24 @@ internal sealed class LocalFile
 
     /// <summary>Runs the clients for the given time.</summary>
     internal async Task<TransactionFigures> RunAsync(
-        IReadOnlyList<TransactionScript> clients, double seconds, CancellationToken cancellation)
+        IReadOnlyList<TransactionScript> clients,
+        double seconds,
+        CancellationToken cancellation
+    )
     {
         var window = new LoadWindow();
         TransactionTally[] tallies = [.. clients.Select(static _ => new TransactionTally())];
-        Task load = Task.WhenAll(clients.Select((script, client) => Task.Factory.StartNew(
-            () => Run(script, window, tallies[client]),
-            CancellationToken.None,
-            TaskCreationOptions.LongRunning,
-            TaskScheduler.Default)));
+        Task load = Task.WhenAll(
+            clients.Select(
+                (script, client) =>
+                    Task.Factory.StartNew(
+                        () => Run(script, window, tallies[client]),
+                        CancellationToken.None,
+                        TaskCreationOptions.LongRunning,
+                        TaskScheduler.Default
+                    )
+            )
+        );
         double measured = await window.RunAsync(load, seconds, cancellation);
         var all = new TransactionTally();
         Array.ForEach(tallies, all.Add);
@@ -118,7 +126,8 @@ internal sealed class LocalFile
             SqliteLibrary.Load(path: null),
             _path,
             OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex,
-            vfs: null);
+            vfs: null
+        );
         connection.Execute(Settings);
         return connection;
     }

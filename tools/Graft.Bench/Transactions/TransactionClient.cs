@@ -22,8 +22,8 @@ internal sealed class TransactionClient(
     bool isJoined,
     TimeSpan pause,
     LoadWindow window,
-    TransactionTally tally)
-    : LoopClient(server, pause)
+    TransactionTally tally
+) : LoopClient(server, pause)
 {
     private const int Created = 201;
     private const int Done = 200;

@@ -21,7 +21,8 @@ internal sealed record TransactionFigures(
     double Longest,
     double Begin,
     double Statement,
-    double Commit)
+    double Commit
+)
 {
     /// <summary>The CPU time of all nodes per transaction; zero if other clients ran concurrently.</summary>
     public double ProcessorMs { get; init; }

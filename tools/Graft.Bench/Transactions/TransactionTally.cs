@@ -6,7 +6,12 @@ namespace Graft.Bench.Transactions;
 internal sealed class TransactionTally
 {
     private readonly List<long> _whole = [];
-    private readonly List<long>[] _requests = [[], [], []];
+    private readonly List<long>[] _requests =
+    [
+        [],
+        [],
+        [],
+    ];
     private long _firstTries;
     private long _conflicts;
 
@@ -64,7 +69,8 @@ internal sealed class TransactionTally
                 whole[^1],
                 Median(Request.Begin),
                 Median(Request.Statement),
-                Median(Request.Commit));
+                Median(Request.Commit)
+            );
     }
 
     private static double[] Milliseconds(List<long> ticks) =>

@@ -7,8 +7,7 @@ namespace Graft.Bench.Transactions;
 /// <summary>The arguments of <c>./bench transactions</c>.</summary>
 internal sealed record TransactionsArguments
 {
-    internal const string Usage =
-        """
+    internal const string Usage = """
         usage: ./bench transactions [options]
 
         Measures transactions that stay open between their requests, on three servers with real flushes. Each client
@@ -39,7 +38,10 @@ internal sealed record TransactionsArguments
 
     internal IReadOnlyList<int> Clients
     {
-        get => field.Count > 0 ? field : IsInsert ? [20] : [1, 16, 64];
+        get =>
+            field.Count > 0 ? field
+            : IsInsert ? [20]
+            : [1, 16, 64];
         init;
     } = [];
 
@@ -66,7 +68,10 @@ internal sealed record TransactionsArguments
     private TimeSpan? ChosenPause { get; init; }
 
     internal static bool TryParse(
-        ReadOnlySpan<string> args, out TransactionsArguments arguments, [NotNullWhen(false)] out string? error)
+        ReadOnlySpan<string> args,
+        out TransactionsArguments arguments,
+        [NotNullWhen(false)] out string? error
+    )
     {
         arguments = new TransactionsArguments();
         error = null;
@@ -92,25 +97,42 @@ internal sealed record TransactionsArguments
     }
 
     // Returns null if the option is unknown or the value is invalid.
-    private TransactionsArguments? With(string option, string value) => option switch
-    {
-        "--json" => this with { IsJson = true },
-        "--insert" => this with { IsInsert = true },
-        "--join" => this with { IsJoined = true },
-        "--clients" when HttpArguments.ParseMany(value) is { } many
-            && many.TrueForAll(static one => one <= ClientsMax) => this with { Clients = many },
-        "--rows" when HttpArguments.TryNumber(value, 10_000_000, out int rows) => this with { Rows = rows },
-        "--writers" when value == "0" => this with { Writers = 0 },
-        "--writers" when HttpArguments.TryNumber(value, ClientsMax, out int writers) => this with { Writers = writers },
-        "--pause" when value == "0" => this with { ChosenPause = TimeSpan.Zero },
-        "--pause" when HttpArguments.TryNumber(value, 10_000, out int pause) =>
-            this with { ChosenPause = TimeSpan.FromMilliseconds(pause) },
-        "--seconds" when double.TryParse(
-            value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
-            && seconds is >= 0.1 and <= 600 => this with { Seconds = seconds },
-        "--rounds" when HttpArguments.TryNumber(value, 99, out int rounds) => this with { Rounds = rounds },
-        "--rival" when OwnHttpCluster.FindOtherBuild(value) is { } build => this with { OtherBuild = build },
-        "--dir" when System.IO.Directory.Exists(value) => this with { Directory = value },
-        _ => null,
-    };
+    private TransactionsArguments? With(string option, string value) =>
+        option switch
+        {
+            "--json" => this with { IsJson = true },
+            "--insert" => this with { IsInsert = true },
+            "--join" => this with { IsJoined = true },
+            "--clients"
+                when HttpArguments.ParseMany(value) is { } many && many.TrueForAll(static one => one <= ClientsMax) =>
+                this with
+                {
+                    Clients = many,
+                },
+            "--rows" when HttpArguments.TryNumber(value, 10_000_000, out int rows) => this with { Rows = rows },
+            "--writers" when value == "0" => this with { Writers = 0 },
+            "--writers" when HttpArguments.TryNumber(value, ClientsMax, out int writers) => this with
+            {
+                Writers = writers,
+            },
+            "--pause" when value == "0" => this with { ChosenPause = TimeSpan.Zero },
+            "--pause" when HttpArguments.TryNumber(value, 10_000, out int pause) => this with
+            {
+                ChosenPause = TimeSpan.FromMilliseconds(pause),
+            },
+            "--seconds"
+                when double.TryParse(
+                    value,
+                    NumberStyles.AllowDecimalPoint,
+                    CultureInfo.InvariantCulture,
+                    out double seconds
+                ) && seconds is >= 0.1 and <= 600 => this with
+            {
+                Seconds = seconds,
+            },
+            "--rounds" when HttpArguments.TryNumber(value, 99, out int rounds) => this with { Rounds = rounds },
+            "--rival" when OwnHttpCluster.FindOtherBuild(value) is { } build => this with { OtherBuild = build },
+            "--dir" when System.IO.Directory.Exists(value) => this with { Directory = value },
+            _ => null,
+        };
 }

@@ -56,7 +56,12 @@ internal static class TransactionsCommand
             return arguments.IsInsert
                 ? await BesidePlainWritesAsync(cluster, arguments, stop)
                 : await BesideLocalFileAsync(
-                    cluster, other, new LocalFile(Path.Join(root, "local.db"), tables), arguments, stop);
+                    cluster,
+                    other,
+                    new LocalFile(Path.Join(root, "local.db"), tables),
+                    arguments,
+                    stop
+                );
         }
         finally
         {
@@ -69,7 +74,8 @@ internal static class TransactionsCommand
         IHttpCluster? other,
         LocalFile file,
         TransactionsArguments arguments,
-        CancellationToken stop)
+        CancellationToken stop
+    )
     {
         var others = new Rounds<TransactionFigures>(arguments.Clients);
         var own = new Rounds<TransactionFigures>(arguments.Clients);
@@ -93,19 +99,26 @@ internal static class TransactionsCommand
             string.Create(CultureInfo.InvariantCulture, $"read-modify-write transactions on {arguments.Rows:N0} rows"),
             arguments.Rounds,
             arguments.Seconds,
-            [.. own.Clients.Select(clients => new TransactionsReport.Row(
-                clients,
-                own.Median(clients, static run => run.PerSecond),
-                local.Median(clients, static run => run.PerSecond),
-                null,
-                null)
-            {
-                OtherBuild = other is null ? null : others.Median(clients, static run => run.PerSecond),
-            })]);
+            [
+                .. own.Clients.Select(clients => new TransactionsReport.Row(
+                    clients,
+                    own.Median(clients, static run => run.PerSecond),
+                    local.Median(clients, static run => run.PerSecond),
+                    null,
+                    null
+                )
+                {
+                    OtherBuild = other is null ? null : others.Median(clients, static run => run.PerSecond),
+                }),
+            ]
+        );
     }
 
     private static async Task<TransactionsReport> BesidePlainWritesAsync(
-        IHttpCluster cluster, TransactionsArguments arguments, CancellationToken stop)
+        IHttpCluster cluster,
+        TransactionsArguments arguments,
+        CancellationToken stop
+    )
     {
         var own = new Rounds<TransactionFigures>(arguments.Clients);
         var single = new Rounds<TransactionFigures>(arguments.Clients);
@@ -114,13 +127,23 @@ internal static class TransactionsCommand
         {
             foreach (int clients in own.Clients)
             {
-                double alone = arguments.Writers > 0
-                    ? (await RunAsync(cluster, arguments, 0, arguments.Writers, stop)).Plain
-                    : 0;
+                double alone =
+                    arguments.Writers > 0 ? (await RunAsync(cluster, arguments, 0, arguments.Writers, stop)).Plain : 0;
                 (TransactionFigures? run, double beside) = await RunAsync(
-                    cluster, arguments, clients, arguments.Writers, stop);
+                    cluster,
+                    arguments,
+                    clients,
+                    arguments.Writers,
+                    stop
+                );
                 (TransactionFigures? requests, double besideRequests) = await RunAsync(
-                    cluster, arguments, clients, arguments.Writers, stop, isOpen: false);
+                    cluster,
+                    arguments,
+                    clients,
+                    arguments.Writers,
+                    stop,
+                    isOpen: false
+                );
                 own.Add(clients, run!);
                 single.Add(clients, requests!);
                 plain.Add(clients, new TransactionsReport.PlainWrites(alone, beside, besideRequests, beside / alone));
@@ -131,12 +154,16 @@ internal static class TransactionsCommand
             "transactions that insert a parent and three children with generated ids",
             arguments.Rounds,
             arguments.Seconds,
-            [.. own.Clients.Select(clients => new TransactionsReport.Row(
-                clients,
-                own.Median(clients, static run => run.PerSecond),
-                null,
-                single.Median(clients, static run => run.PerSecond),
-                arguments.Writers > 0 ? plain.Median(clients, static run => run.Ratio) : null))]);
+            [
+                .. own.Clients.Select(clients => new TransactionsReport.Row(
+                    clients,
+                    own.Median(clients, static run => run.PerSecond),
+                    null,
+                    single.Median(clients, static run => run.PerSecond),
+                    arguments.Writers > 0 ? plain.Median(clients, static run => run.Ratio) : null
+                )),
+            ]
+        );
     }
 
     // Runs transactions and plain writes concurrently.
@@ -147,7 +174,8 @@ internal static class TransactionsCommand
         int writers,
         CancellationToken stop,
         bool isWarming = false,
-        bool isOpen = true)
+        bool isOpen = true
+    )
     {
         double seconds = isWarming ? Math.Min(WarmingMax, arguments.Seconds * 5) : arguments.Seconds;
         TimeSpan pause = isWarming ? default : arguments.Pause;
@@ -157,36 +185,50 @@ internal static class TransactionsCommand
         LoopClient[] all =
         [
             .. plain,
-            .. Scripts(arguments, clients).Select(
-                script => new TransactionClient(
-                    cluster.Leader, script, isOpen, isOpen && arguments.IsJoined, pause, window, tally)),
+            .. Scripts(arguments, clients)
+                .Select(script => new TransactionClient(
+                    cluster.Leader,
+                    script,
+                    isOpen,
+                    isOpen && arguments.IsJoined,
+                    pause,
+                    window,
+                    tally
+                )),
         ];
         double measured = await window.RunAsync(ClientLoop.RunAsync(all), seconds, stop, () => cluster.ProcessorTime);
-        TransactionFigures? figures = clients == 0 ? null : tally.Figures(measured) with
-        {
-            ProcessorMs = writers == 0 ? window.ProcessorTime.TotalMilliseconds / tally.Committed : 0,
-        };
+        TransactionFigures? figures =
+            clients == 0
+                ? null
+                : tally.Figures(measured) with
+                {
+                    ProcessorMs = writers == 0 ? window.ProcessorTime.TotalMilliseconds / tally.Committed : 0,
+                };
         return (figures, plain.Sum(static writer => writer.Count) / measured);
     }
 
     private static List<TransactionScript> Scripts(TransactionsArguments arguments, int clients) =>
-        [.. Enumerable.Range(0, clients).Select<int, TransactionScript>(
-            client => arguments.IsInsert ? new FamilyScript() : new CounterScript(arguments.Rows, seed: client))];
+        [
+            .. Enumerable
+                .Range(0, clients)
+                .Select<int, TransactionScript>(client =>
+                    arguments.IsInsert ? new FamilyScript() : new CounterScript(arguments.Rows, seed: client)
+                ),
+        ];
 
     private static void Create(Uri leader, IEnumerable<string> tables)
     {
         using var caller = new HttpCaller(new Uri(leader, "/db/execute"));
         caller.Send(new StringBuilder("[\"").AppendJoin("\",\"", tables).Append("\"]").ToString());
-        while (!caller.Receive())
-        {
-        }
+        while (!caller.Receive()) { }
     }
 
     /// <summary>The results of each round, by client count.</summary>
     private sealed class Rounds<T>(IEnumerable<int> clients)
     {
-        private readonly Dictionary<int, List<T>> _runs =
-            clients.Distinct().ToDictionary(static one => one, static _ => new List<T>());
+        private readonly Dictionary<int, List<T>> _runs = clients
+            .Distinct()
+            .ToDictionary(static one => one, static _ => new List<T>());
 
         internal IEnumerable<int> Clients => _runs.Keys;
 

@@ -9,14 +9,19 @@ namespace Graft.Bench.Transactions;
 /// <param name="Seconds">The measurement time per round.</param>
 /// <param name="Rows">One row per client count.</param>
 internal sealed record TransactionsReport(
-    string What, int Rounds, double Seconds, IReadOnlyList<TransactionsReport.Row> Rows)
+    string What,
+    int Rounds,
+    double Seconds,
+    IReadOnlyList<TransactionsReport.Row> Rows
+)
 {
     internal string ToText()
     {
         var text = new StringBuilder();
         text.AppendLine(
             CultureInfo.InvariantCulture,
-            $"{What}; {Rounds} rounds of {Seconds:0.0} s of each in turns; the median round");
+            $"{What}; {Rounds} rounds of {Seconds:0.0} s of each in turns; the median round"
+        );
         text.AppendLine();
         text.Append("clients  where        commits/s  first try  conflicts/s   p50 ms   p99 ms  longest");
         text.AppendLine("   begin, statement, commit ms  processor ms");
@@ -51,12 +56,13 @@ internal sealed record TransactionsReport(
 
         void Append(int clients, string where, TransactionFigures run)
         {
-            text.Append(CultureInfo.InvariantCulture, $"{clients,7}  {where,-10} {run.PerSecond,11:N0} ");
-            text.Append(CultureInfo.InvariantCulture, $"{run.FirstTries,10:0.0 %} {run.ConflictsPerSecond,12:N0} ");
-            text.Append(CultureInfo.InvariantCulture, $"{run.P50,8:0.00} {run.P99,8:0.00} {run.Longest,8:0}   ");
+            text.Append(CultureInfo.InvariantCulture, $"{clients, 7}  {where, -10} {run.PerSecond, 11:N0} ");
+            text.Append(CultureInfo.InvariantCulture, $"{run.FirstTries, 10:0.0 %} {run.ConflictsPerSecond, 12:N0} ");
+            text.Append(CultureInfo.InvariantCulture, $"{run.P50, 8:0.00} {run.P99, 8:0.00} {run.Longest, 8:0}   ");
             text.AppendLine(
                 CultureInfo.InvariantCulture,
-                $"{run.Begin:0.00}, {run.Statement:0.00}, {run.Commit:0.00}  {run.ProcessorMs,13:0.00;;}");
+                $"{run.Begin:0.00}, {run.Statement:0.00}, {run.Commit:0.00}  {run.ProcessorMs, 13:0.00;;}"
+            );
         }
     }
 
@@ -72,7 +78,8 @@ internal sealed record TransactionsReport(
         TransactionFigures Own,
         TransactionFigures? Local,
         TransactionFigures? Single,
-        PlainWrites? Plain)
+        PlainWrites? Plain
+    )
     {
         /// <summary>The results on three nodes of another build; null if not measured.</summary>
         public TransactionFigures? OtherBuild { get; init; }

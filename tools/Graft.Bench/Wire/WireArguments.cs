@@ -6,8 +6,7 @@ namespace Graft.Bench.Wire;
 /// <summary>The arguments of <c>./bench wire</c>.</summary>
 internal sealed record WireArguments
 {
-    internal const string Usage =
-        """
+    internal const string Usage = """
         usage: ./bench wire [options]
 
         Measures the frames between nodes alone: messages are encoded into a link's buffer, sealed with their checksums, verified
@@ -22,7 +21,11 @@ internal sealed record WireArguments
 
     internal bool IsJson { get; private init; }
 
-    internal static bool TryParse(ReadOnlySpan<string> args, out WireArguments arguments, [NotNullWhen(false)] out string? error)
+    internal static bool TryParse(
+        ReadOnlySpan<string> args,
+        out WireArguments arguments,
+        [NotNullWhen(false)] out string? error
+    )
     {
         arguments = new WireArguments();
         error = null;
@@ -38,9 +41,16 @@ internal sealed record WireArguments
             {
                 error = $"Expected an option of ./bench wire and got '{option}'. The options are listed below.";
             }
-            else if (args.Length < 2
-                || !double.TryParse(args[1], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
-                || seconds is not (>= 0.05 and <= 600))
+            else if (
+                args.Length < 2
+                || !double.TryParse(
+                    args[1],
+                    NumberStyles.AllowDecimalPoint,
+                    CultureInfo.InvariantCulture,
+                    out double seconds
+                )
+                || seconds is not (>= 0.05 and <= 600)
+            )
             {
                 error = "--seconds expects a number from 0.05 to 600. Example: --seconds 2.5";
             }

@@ -22,7 +22,10 @@ internal sealed class WireBenchmark
     internal WireBenchmark(string name, int entries)
     {
         Name = name;
-        _entries = [.. Enumerable.Range(0, entries).Select(i => new WireEntry(1, (uint)i, false, new byte[PayloadBytes]))];
+        _entries =
+        [
+            .. Enumerable.Range(0, entries).Select(i => new WireEntry(1, (uint)i, false, new byte[PayloadBytes])),
+        ];
         _message = new Message
         {
             Kind = entries == 0 ? MessageKind.Heartbeat : MessageKind.AppendEntries,
@@ -75,8 +78,7 @@ internal sealed class WireBenchmark
             RunTurn();
             messages += MessagesPerTurn;
             elapsed = Stopwatch.GetElapsedTime(start);
-        }
-        while (elapsed < duration);
+        } while (elapsed < duration);
         allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;
         return new Sample(elapsed.TotalNanoseconds / messages, (double)allocated / messages);
     }

@@ -10,10 +10,11 @@ internal sealed record Answer(string Outcome, IReadOnlyList<string> Values, stri
 {
     /// <summary>The values as numbers. A comma-separated list is split into its items.</summary>
     internal IReadOnlyList<long> Numbers =>
-    [
-        .. Values.SelectMany(static value => value.Split(','))
-            .Select(static value => long.Parse(value, CultureInfo.InvariantCulture)),
-    ];
+        [
+            .. Values
+                .SelectMany(static value => value.Split(','))
+                .Select(static value => long.Parse(value, CultureInfo.InvariantCulture)),
+        ];
 
     internal static Answer Found(IEnumerable<string> values) => new(Operation.Ok, [.. values], "");
 

@@ -10,7 +10,12 @@ namespace Graft.Chaos;
 /// <param name="counter">Generates values that are unique across all clients.</param>
 /// <param name="random">The client's own random source.</param>
 internal sealed class DatabaseClient(
-    string name, IDatabase database, History history, ValueCounter counter, SeededRandom random) : IDisposable
+    string name,
+    IDatabase database,
+    History history,
+    ValueCounter counter,
+    SeededRandom random
+) : IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(200);
@@ -73,18 +78,27 @@ internal sealed class DatabaseClient(
             "add",
             DatabaseSchema.Transfers,
             value,
-            DatabaseSchema.Transfer(value, source, target, random.Next(1, 100)));
+            DatabaseSchema.Transfer(value, source, target, random.Next(1, 100))
+        );
     }
 
     private async Task<Operation> WriteAsync(string kind, string key, long value, IReadOnlyList<string> sql)
     {
-        var begun = new Operation { Client = name, Kind = kind, Key = key, Value = value, Begin = History.Now };
+        var begun = new Operation
+        {
+            Client = name,
+            Kind = kind,
+            Key = key,
+            Value = value,
+            Begin = History.Now,
+        };
         history.Begin(begun);
         Answer answer = await database.WriteAsync(sql);
         Operation made = begun with
         {
             End = History.Now,
-            Outcome = answer.Outcome, Why = answer.Why.Length > 0 ? answer.Why : null,
+            Outcome = answer.Outcome,
+            Why = answer.Why.Length > 0 ? answer.Why : null,
             Result = answer.Values.Count > 0 ? answer.Numbers : null,
         };
         history.Add(made);
@@ -97,7 +111,11 @@ internal sealed class DatabaseClient(
         Answer answer = await database.ReadAsync(sql);
         var made = new Operation
         {
-            Client = name, Kind = kind, Key = key, Begin = begin, End = History.Now,
+            Client = name,
+            Kind = kind,
+            Key = key,
+            Begin = begin,
+            End = History.Now,
             Outcome = answer.Outcome == Operation.Ok ? Operation.Ok : Operation.Failed,
             Why = answer.Why.Length > 0 ? answer.Why : null,
             Result = answer.Outcome == Operation.Ok ? answer.Numbers : null,

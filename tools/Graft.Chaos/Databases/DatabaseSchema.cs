@@ -38,40 +38,51 @@ internal static class DatabaseSchema
         ("elements", Transfers, ReadIds(Transfers)),
         ("elements", Claims, ReadIds(Claims)),
         ("balances", "accounts", ReadBalances),
-
         // Nothing is ever added to this set, so any element is a violation.
         ("elements", "accounts that lack half a transfer", ReadWrongBalances),
     ];
 
-    internal static string Write(string register, long value) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"INSERT INTO registers VALUES ('{register}', {value}) ON CONFLICT DO UPDATE SET value = excluded.value");
+    internal static string Write(string register, long value) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"INSERT INTO registers VALUES ('{register}', {value}) ON CONFLICT DO UPDATE SET value = excluded.value"
+        );
 
     internal static string Read(string register) => $"SELECT value FROM registers WHERE key = '{register}'";
 
-    internal static string Append(string list, long value) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"INSERT INTO lists VALUES ('{list}', '{value}') ON CONFLICT DO UPDATE SET items = items || ',{value}'");
+    internal static string Append(string list, long value) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"INSERT INTO lists VALUES ('{list}', '{value}') ON CONFLICT DO UPDATE SET items = items || ',{value}'"
+        );
 
     internal static string ReadList(string list) => $"SELECT items FROM lists WHERE key = '{list}'";
 
     internal static IReadOnlyList<string> Transfer(long id, int source, int target, int amount) =>
-    [
-        string.Create(
-            CultureInfo.InvariantCulture, $"UPDATE accounts SET balance = balance - {amount} WHERE id = {source}"),
-        string.Create(
-            CultureInfo.InvariantCulture, $"UPDATE accounts SET balance = balance + {amount} WHERE id = {target}"),
-        string.Create(
-            CultureInfo.InvariantCulture, $"INSERT INTO transfers VALUES ({id}, {source}, {target}, {amount})"),
-    ];
+        [
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"UPDATE accounts SET balance = balance - {amount} WHERE id = {source}"
+            ),
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"UPDATE accounts SET balance = balance + {amount} WHERE id = {target}"
+            ),
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"INSERT INTO transfers VALUES ({id}, {source}, {target}, {amount})"
+            ),
+        ];
 
     internal static string Claim(long place, long id) =>
         string.Create(CultureInfo.InvariantCulture, $"INSERT INTO claims VALUES ({place}, {id})");
 
-    internal static string Take(string name, long holder) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"INSERT INTO locks VALUES ('{name}', {holder}, 1) "
-        + $"ON CONFLICT DO UPDATE SET holder = excluded.holder, number = number + 1 RETURNING number");
+    internal static string Take(string name, long holder) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"INSERT INTO locks VALUES ('{name}', {holder}, 1) "
+                + $"ON CONFLICT DO UPDATE SET holder = excluded.holder, number = number + 1 RETURNING number"
+        );
 
     internal static string ReadIds(string table) => $"SELECT id FROM {table} ORDER BY id";
 }

@@ -15,9 +15,10 @@ internal sealed class HranaDatabase(NodeChoice nodes, HttpClient http) : IDataba
     public Task<Answer> ReadAsync(string sql) => AskAsync(new { type = "execute", stmt = new { sql } });
 
     // If a statement fails, the stream closes with the transaction open, which rolls it back.
-    public Task<Answer> WriteAsync(IReadOnlyList<string> sql) => sql is [var only]
-        ? AskAsync(new { type = "execute", stmt = new { sql = only } })
-        : AskAsync(new { type = "sequence", sql = $"BEGIN IMMEDIATE; {string.Join("; ", sql)}; COMMIT" });
+    public Task<Answer> WriteAsync(IReadOnlyList<string> sql) =>
+        sql is [var only]
+            ? AskAsync(new { type = "execute", stmt = new { sql = only } })
+            : AskAsync(new { type = "sequence", sql = $"BEGIN IMMEDIATE; {string.Join("; ", sql)}; COMMIT" });
 
     private async Task<Answer> AskAsync(object request)
     {
@@ -25,7 +26,8 @@ internal sealed class HranaDatabase(NodeChoice nodes, HttpClient http) : IDataba
         {
             using HttpResponseMessage response = await http.PostAsync(
                 new Uri(nodes.Draw(), "v3/pipeline"),
-                JsonContent.Create(new { requests = (object[])[request, new { type = "close" }] }));
+                JsonContent.Create(new { requests = (object[])[request, new { type = "close" }] })
+            );
             string text = await response.Content.ReadAsStringAsync();
             if (!response.IsSuccessStatusCode)
             {
@@ -43,9 +45,10 @@ internal sealed class HranaDatabase(NodeChoice nodes, HttpClient http) : IDataba
 
             return Answer.Found(
                 result.GetProperty("response").TryGetProperty("result", out JsonElement found)
-                    && found.TryGetProperty("rows", out JsonElement rows)
+                && found.TryGetProperty("rows", out JsonElement rows)
                     ? rows.EnumerateArray().Select(static row => row[0].GetProperty("value").ToString())
-                    : []);
+                    : []
+            );
         }
         catch (HttpRequestException gone)
         {

@@ -23,12 +23,15 @@ internal sealed class HttpDatabase(NodeChoice nodes, HttpClient http, bool isQue
     {
         try
         {
-            using HttpResponseMessage response =
-                await http.PostAsync(new Uri(nodes.Draw(), path), JsonContent.Create(sql));
+            using HttpResponseMessage response = await http.PostAsync(
+                new Uri(nodes.Draw(), path),
+                JsonContent.Create(sql)
+            );
             string text = await response.Content.ReadAsStringAsync();
             if (!response.IsSuccessStatusCode)
             {
-                bool isRejected = response.Headers.TryGetValues("X-Graft-Outcome", out IEnumerable<string>? outcome)
+                bool isRejected =
+                    response.Headers.TryGetValues("X-Graft-Outcome", out IEnumerable<string>? outcome)
                     && outcome.Single() == "rejected";
                 return Answer.Not(!isRejected, $"{(int)response.StatusCode} {text}");
             }
@@ -43,9 +46,11 @@ internal sealed class HttpDatabase(NodeChoice nodes, HttpClient http, bool isQue
                 }
             }
 
-            return Answer.Found(results[^1].TryGetProperty("values", out JsonElement rows)
-                ? rows.EnumerateArray().Select(static row => row[0].ToString())
-                : []);
+            return Answer.Found(
+                results[^1].TryGetProperty("values", out JsonElement rows)
+                    ? rows.EnumerateArray().Select(static row => row[0].ToString())
+                    : []
+            );
         }
         catch (HttpRequestException gone)
         {

@@ -12,7 +12,8 @@ internal sealed class NativeDatabase(IReadOnlyList<string> nodes, ClusterLogin? 
 {
     private readonly GraftClient _client = new(
         new ClientOptions { Seeds = [.. nodes.Select(NodeAddress.Parse)], Credential = login?.Credential },
-        ClientSeams.OfMachine(new SocketNetworkOptions { Tls = login?.Tls }));
+        ClientSeams.OfMachine(new SocketNetworkOptions { Tls = login?.Tls })
+    );
 
     public string Name => "native";
 

@@ -15,7 +15,8 @@ internal sealed class DatabaseFaults(
     GuestMember guest,
     RestoredBackups backups,
     Timeline timeline,
-    Findings findings)
+    Findings findings
+)
 {
     private const int LonePerThousand = 150;
 
@@ -29,19 +30,21 @@ internal sealed class DatabaseFaults(
 
     /// <summary>The faults that are currently possible and may overlap with other faults.</summary>
     internal IReadOnlyList<Fault> Now =>
-    [
-        new("disk lost", _disks.LoseAsync),
-        .. HasReleased ? [] : (ReadOnlySpan<Fault>)
         [
-            new("log spoiled", _disks.SpoilAsync),
-            new("member that comes and goes", guest.VisitAsync) { Victim = guest.Machine },
-            new("backup restored", (_, _, stop) => backups.MakeAsync(stop)) { Victim = backups.Machine },
-            .. _clocks is null ? [] : (ReadOnlySpan<Fault>)[new("clock wrong", WrongClocks.JumpAsync)],
-            .. _small is null
+            new("disk lost", _disks.LoseAsync),
+            .. HasReleased
                 ? []
-                : (ReadOnlySpan<Fault>)[new("disk full", _small.FillAsync) { Victim = _small.Machine }],
-        ],
-    ];
+                : (ReadOnlySpan<Fault>)
+                    [
+                        new("log spoiled", _disks.SpoilAsync),
+                        new("member that comes and goes", guest.VisitAsync) { Victim = guest.Machine },
+                        new("backup restored", (_, _, stop) => backups.MakeAsync(stop)) { Victim = backups.Machine },
+                        .. _clocks is null ? [] : (ReadOnlySpan<Fault>)[new("clock wrong", WrongClocks.JumpAsync)],
+                        .. _small is null
+                            ? []
+                            : (ReadOnlySpan<Fault>)[new("disk full", _small.FillAsync) { Victim = _small.Machine }],
+                    ],
+        ];
 
     /// <summary>
     /// Gives each machine its own clock and one machine a small disk. Call before the machines start.
@@ -61,9 +64,11 @@ internal sealed class DatabaseFaults(
             await _small.MountAsync();
         }
 
-        Console.WriteLine(_small is null
-            ? "  no disk is filled: that needs namespaces"
-            : $"  the disk of machine {victim.Number} is small");
+        Console.WriteLine(
+            _small is null
+                ? "  no disk is filled: that needs namespaces"
+                : $"  the disk of machine {victim.Number} is small"
+        );
         if (_clocks is null)
         {
             Console.WriteLine("  no clock is wrong: that needs a C compiler, as 'cc'");

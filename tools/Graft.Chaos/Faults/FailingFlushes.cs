@@ -15,8 +15,10 @@ internal sealed class FailingFlushes(Findings findings)
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Whether strace, which injects the system call errors, is installed.</summary>
-    internal static bool ArePossible { get; } = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')
-        .Any(static folder => File.Exists(Path.Join(folder, "strace")));
+    internal static bool ArePossible { get; } =
+        (Environment.GetEnvironmentVariable("PATH") ?? "")
+            .Split(':')
+            .Any(static folder => File.Exists(Path.Join(folder, "strace")));
 
     internal async Task FailAsync(Machine machine, SeededRandom random, CancellationToken cancellation)
     {
@@ -28,16 +30,28 @@ internal sealed class FailingFlushes(Findings findings)
 
         File.Delete(trace);
         machine.ExpectEnd();
-        using (Process tracer = machine.Launch(
-            [
-                "strace", "-f", "-q", "-y", "-o", trace, "-e", "trace=fsync,fdatasync", "-e",
-                "inject=fsync,fdatasync:error=EIO", "-p", $"{node}",
-            ]))
+        using (
+            Process tracer = machine.Launch([
+                "strace",
+                "-f",
+                "-q",
+                "-y",
+                "-o",
+                trace,
+                "-e",
+                "trace=fsync,fdatasync",
+                "-e",
+                "inject=fsync,fdatasync:error=EIO",
+                "-p",
+                $"{node}",
+            ])
+        )
         {
             // strace exits when the node does.
             long start = Stopwatch.GetTimestamp();
-            while (!tracer.HasExited
-                && Stopwatch.GetElapsedTime(start) < (HasFailed(trace) ? EndPatience : FlushPatience))
+            while (
+                !tracer.HasExited && Stopwatch.GetElapsedTime(start) < (HasFailed(trace) ? EndPatience : FlushPatience)
+            )
             {
                 await Task.Delay(Pause, cancellation);
             }
@@ -55,10 +69,12 @@ internal sealed class FailingFlushes(Findings findings)
         machine.Start();
     }
 
-    private static int? FindNode(Machine machine) => machine.Find()
-        .Where(static process => process.Part == ProcessPart.Node)
-        .Select(static process => (int?)process.Id)
-        .FirstOrDefault();
+    private static int? FindNode(Machine machine) =>
+        machine
+            .Find()
+            .Where(static process => process.Part == ProcessPart.Node)
+            .Select(static process => (int?)process.Id)
+            .FirstOrDefault();
 
     private static bool HasFailed(string trace)
     {
@@ -69,7 +85,11 @@ internal sealed class FailingFlushes(Findings findings)
 
         using var file = new FileStream(trace, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
         using var reader = new StreamReader(file);
-        return reader.ReadToEnd().Split('\n').Any(static line =>
-            line.Contains("/log/", StringComparison.Ordinal) && line.Contains("INJECTED", StringComparison.Ordinal));
+        return reader
+            .ReadToEnd()
+            .Split('\n')
+            .Any(static line =>
+                line.Contains("/log/", StringComparison.Ordinal) && line.Contains("INJECTED", StringComparison.Ordinal)
+            );
     }
 }

@@ -36,7 +36,8 @@ internal sealed class GuestMember(Machine machine, ClusterCommands commands, Fin
                 machine.FindEnd();
                 return isOut ? null : said;
             },
-            cancellation);
+            cancellation
+        );
         machine.KillAll();
         Directory.Delete(machine.Data, recursive: true);
         if (wrong is not null)

@@ -45,7 +45,10 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
                 bytes[place] ^= (byte)(1 << random.Next(0, 7));
                 await File.WriteAllBytesAsync(file, bytes, cancellation);
                 await File.AppendAllTextAsync(
-                    machine.Log, $"byte {place} of {written} in {file} is changed\n", cancellation);
+                    machine.Log,
+                    $"byte {place} of {written} in {file} is changed\n",
+                    cancellation
+                );
             }
 
             machine.Start();
@@ -56,37 +59,40 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
     /// Restores an old copy of a machine's data. The node must refuse to start, and the machine is then replaced. No
     /// other fault may run meanwhile, because the other nodes remember only what they have learned since they started.
     /// </summary>
-    internal Task PutBackAsync(Machine machine, CancellationToken cancellation) => AloneAsync(async () =>
-    {
-        Note(await _commands.WaitUntilUpAsync(cancellation));
-        string copy = Path.Join(machine.Directory, "copy");
-        machine.KillAll();
-        await ShortCommand.RunAsync("cp", ["-a", machine.Data, copy]);
-        machine.Start();
-        Note(await _commands.WaitUntilUpAsync(cancellation));
-        await Task.Delay(CopyAge, cancellation);
-        machine.KillAll();
-        Empty(machine.Data);
-        await ShortCommand.RunAsync("cp", ["-a", $"{copy}/.", machine.Data]);
-        Directory.Delete(copy, recursive: true);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(RefusalPatience);
-        try
+    internal Task PutBackAsync(Machine machine, CancellationToken cancellation) =>
+        AloneAsync(async () =>
         {
-            (int code, string said) = await machine.TypeAsync(machine.Arguments, patience.Token);
-            if (code == 0 || !said.Contains("is older than what", StringComparison.Ordinal))
-            {
-                findings.Add($"machine {machine.Number} has an old copy of its data, and ended with {code}: {said}");
-            }
-        }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-        {
-            findings.Add($"machine {machine.Number} has started with an old copy of its data");
+            Note(await _commands.WaitUntilUpAsync(cancellation));
+            string copy = Path.Join(machine.Directory, "copy");
             machine.KillAll();
-        }
+            await ShortCommand.RunAsync("cp", ["-a", machine.Data, copy]);
+            machine.Start();
+            Note(await _commands.WaitUntilUpAsync(cancellation));
+            await Task.Delay(CopyAge, cancellation);
+            machine.KillAll();
+            Empty(machine.Data);
+            await ShortCommand.RunAsync("cp", ["-a", $"{copy}/.", machine.Data]);
+            Directory.Delete(copy, recursive: true);
+            using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            patience.CancelAfter(RefusalPatience);
+            try
+            {
+                (int code, string said) = await machine.TypeAsync(machine.Arguments, patience.Token);
+                if (code == 0 || !said.Contains("is older than what", StringComparison.Ordinal))
+                {
+                    findings.Add(
+                        $"machine {machine.Number} has an old copy of its data, and ended with {code}: {said}"
+                    );
+                }
+            }
+            catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+            {
+                findings.Add($"machine {machine.Number} has started with an old copy of its data");
+                machine.KillAll();
+            }
 
-        await ReplaceAsync(machine, cancellation);
-    });
+            await ReplaceAsync(machine, cancellation);
+        });
 
     private async Task AloneAsync(Func<Task> make)
     {
@@ -113,21 +119,29 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
         // Do as an operator would: graft status prints the removal command, without a 'when' clause once the new node
         // votes.
         bool isTried = false;
-        Note(await ClusterCommands.InsistAsync(
-            async () =>
-            {
-                (_, string status) = await _commands.TypeAsync(cancellation, "status");
-                if (RemoveCommand().Match(status) is not { Success: true } command)
+        Note(
+            await ClusterCommands.InsistAsync(
+                async () =>
                 {
-                    return isTried ? null : $"machine {machine.Number} has no disk, and isn't replaced: {status}";
-                }
+                    (_, string status) = await _commands.TypeAsync(cancellation, "status");
+                    if (RemoveCommand().Match(status) is not { Success: true } command)
+                    {
+                        return isTried ? null : $"machine {machine.Number} has no disk, and isn't replaced: {status}";
+                    }
 
-                isTried = true;
-                (int code, string said) = await _commands.TypeAsync(
-                    cancellation, "member", "remove", command.Groups["node"].Value, "--yes");
-                return code == 0 ? null : said;
-            },
-            cancellation));
+                    isTried = true;
+                    (int code, string said) = await _commands.TypeAsync(
+                        cancellation,
+                        "member",
+                        "remove",
+                        command.Groups["node"].Value,
+                        "--yes"
+                    );
+                    return code == 0 ? null : said;
+                },
+                cancellation
+            )
+        );
     }
 
     // The newest log file; null if the node hasn't joined yet.
@@ -164,6 +178,7 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
     [GeneratedRegex(
         "; remove the old member: graft member remove (?<node>n[0-9]+)",
         RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 1000)]
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex RemoveCommand();
 }

@@ -21,7 +21,8 @@ internal sealed class MachineFaults(
     Findings findings,
     bool hasProgram,
     string only,
-    Func<IReadOnlyList<Fault>> others)
+    Func<IReadOnlyList<Fault>> others
+)
 {
     private static readonly TimeSpan LongestAway = TimeSpan.FromSeconds(8);
 
@@ -33,19 +34,18 @@ internal sealed class MachineFaults(
     private int _isCut;
 
     private IReadOnlyList<Fault> ProgramFaults =>
-    [
-        new("worker killed", (machine, own, _) => KillWorkerAsync(machine, own)),
-        new("worker killed", (machine, own, _) => KillWorkerAsync(machine, own)),
-        new("first process killed", (machine, _, _) => KillPartsAsync(machine, ProcessPart.Program)),
-        new("program killed", (machine, _, _) => KillPartsAsync(machine, ProcessPart.Program, ProcessPart.Worker)),
-        new("supervisor killed", (machine, _, _) => KillPartsAsync(machine, ProcessPart.Supervisor)),
-        new("supervisor frozen", (machine, own, stop) => FreezeAsync(machine, own, [ProcessPart.Supervisor], stop)),
-        new("node and supervisor killed", KillBothAsync),
-        .. !network.CanCut ? [] : (ReadOnlySpan<Fault>)
         [
-            new("machine cut off with a frozen supervisor", FreezeAndCutAsync),
-        ],
-    ];
+            new("worker killed", (machine, own, _) => KillWorkerAsync(machine, own)),
+            new("worker killed", (machine, own, _) => KillWorkerAsync(machine, own)),
+            new("first process killed", (machine, _, _) => KillPartsAsync(machine, ProcessPart.Program)),
+            new("program killed", (machine, _, _) => KillPartsAsync(machine, ProcessPart.Program, ProcessPart.Worker)),
+            new("supervisor killed", (machine, _, _) => KillPartsAsync(machine, ProcessPart.Supervisor)),
+            new("supervisor frozen", (machine, own, stop) => FreezeAsync(machine, own, [ProcessPart.Supervisor], stop)),
+            new("node and supervisor killed", KillBothAsync),
+            .. !network.CanCut
+                ? []
+                : (ReadOnlySpan<Fault>)[new("machine cut off with a frozen supervisor", FreezeAndCutAsync)],
+        ];
 
     /// <summary>
     /// Injects one fault and repairs it. The fault, its target and its random source are chosen up front.
@@ -103,9 +103,9 @@ internal sealed class MachineFaults(
             new("node killed", KillNodeAsync),
             new("machine killed", KillMachineAsync),
             new("machine killed", KillMachineAsync),
-            new(
-                "machine frozen",
-                (machine, own, stop) => FreezeAsync(machine, own, [.. Enum.GetValues<ProcessPart>()], stop)),
+            new("machine frozen", (machine, own, stop) =>
+                FreezeAsync(machine, own, [.. Enum.GetValues<ProcessPart>()], stop)
+            ),
             new("node frozen", (machine, own, stop) => FreezeAsync(machine, own, [ProcessPart.Node], stop)),
             new("node stopped in order", StopAsync),
             new("hand-over", HandOverAsync),
@@ -113,17 +113,21 @@ internal sealed class MachineFaults(
             .. !FailingFlushes.ArePossible ? [] : (ReadOnlySpan<Fault>)[new("flushes fail", _flushes.FailAsync)],
             .. others(),
             .. hasProgram ? ProgramFaults : [],
-            .. !network.CanCut ? [] : (ReadOnlySpan<Fault>)
-            [
-                new("machine cut off", (machine, own, stop) => CutAsync(machine, own, isIn: true, isOut: true, stop)),
-                new("cut in one way", (machine, own, stop) =>
-                {
-                    bool isIn = own.Chance(500);
-                    return CutAsync(machine, own, isIn, !isIn, stop);
-                }),
-                new("bridge", BridgeAsync),
-                new("connections reset", (machine, _, _) => network.ResetAsync(machine.Number)),
-            ],
+            .. !network.CanCut
+                ? []
+                : (ReadOnlySpan<Fault>)
+                    [
+                        new("machine cut off", (machine, own, stop) =>
+                            CutAsync(machine, own, isIn: true, isOut: true, stop)
+                        ),
+                        new("cut in one way", (machine, own, stop) =>
+                        {
+                            bool isIn = own.Chance(500);
+                            return CutAsync(machine, own, isIn, !isIn, stop);
+                        }),
+                        new("bridge", BridgeAsync),
+                        new("connections reset", (machine, _, _) => network.ResetAsync(machine.Number)),
+                    ],
         ];
         Fault[] wanted = [.. all.Where(fault => fault.Name.Contains(only, StringComparison.Ordinal))];
         return wanted.Length > 0 ? wanted[random.Next(0, wanted.Length - 1)] : null;
@@ -134,9 +138,12 @@ internal sealed class MachineFaults(
     {
         int drawn = random.Next(0, machines.Count - 1);
         bool isAny = random.Chance(300);
-        Machine? leader = hasProgram && !isAny
-            ? machines.FirstOrDefault(each => each.Find().Any(static process => process.Part == ProcessPart.Program))
-            : null;
+        Machine? leader =
+            hasProgram && !isAny
+                ? machines.FirstOrDefault(each =>
+                    each.Find().Any(static process => process.Part == ProcessPart.Program)
+                )
+                : null;
         return leader ?? machines[drawn];
     }
 
@@ -183,7 +190,11 @@ internal sealed class MachineFaults(
     }
 
     private static async Task FreezeAsync(
-        Machine machine, SeededRandom random, ProcessPart[] parts, CancellationToken cancellation)
+        Machine machine,
+        SeededRandom random,
+        ProcessPart[] parts,
+        CancellationToken cancellation
+    )
     {
         machine.Signal(ProcessSignals.Stop, parts);
         await AwayAsync(random, cancellation);
@@ -213,8 +224,15 @@ internal sealed class MachineFaults(
     private async Task HandOverAsync(Machine machine, SeededRandom random, CancellationToken cancellation)
     {
         Machine from = machines[random.Next(0, machines.Count - 1)];
-        using Process typed = from.Launch(
-            [.. Machine.Graft, "leader", AddressOf(machine), "-c", AddressOf(from), "--timeout", "20s"]);
+        using Process typed = from.Launch([
+            .. Machine.Graft,
+            "leader",
+            AddressOf(machine),
+            "-c",
+            AddressOf(from),
+            "--timeout",
+            "20s",
+        ]);
         await typed.WaitForExitAsync(cancellation);
         timeline.Add($"graft leader {AddressOf(machine)} ended with {typed.ExitCode}");
     }
@@ -222,8 +240,15 @@ internal sealed class MachineFaults(
     // Half of the time, kill the node during the snapshot.
     private async Task SnapshotAsync(Machine machine, SeededRandom random, CancellationToken cancellation)
     {
-        using Process typed = machine.Launch(
-            [.. Machine.Graft, "snapshot", "now", "-c", AddressOf(machine), "--timeout", "20s"]);
+        using Process typed = machine.Launch([
+            .. Machine.Graft,
+            "snapshot",
+            "now",
+            "-c",
+            AddressOf(machine),
+            "--timeout",
+            "20s",
+        ]);
         if (random.Chance(500))
         {
             await Task.Delay(random.Next(TimeSpan.Zero, TimeSpan.FromSeconds(1)), cancellation);
@@ -237,14 +262,22 @@ internal sealed class MachineFaults(
     private string AddressOf(Machine machine) => network.Find(machine.Number, ClusterPorts.Node).ToString();
 
     private async Task CutAsync(
-        Machine machine, SeededRandom random, bool isIn, bool isOut, CancellationToken cancellation)
+        Machine machine,
+        SeededRandom random,
+        bool isIn,
+        bool isOut,
+        CancellationToken cancellation
+    )
     {
-        IEnumerable<(int From, int To)> ways = machines.Where(each => each != machine).SelectMany(
-            each => (IEnumerable<(int, int)>)
-            [
-                .. isIn ? [(each.Number, machine.Number)] : ReadOnlySpan<(int, int)>.Empty,
-                .. isOut ? [(machine.Number, each.Number)] : ReadOnlySpan<(int, int)>.Empty,
-            ]);
+        IEnumerable<(int From, int To)> ways = machines
+            .Where(each => each != machine)
+            .SelectMany(each =>
+                (IEnumerable<(int, int)>)
+                    [
+                        .. isIn ? [(each.Number, machine.Number)] : ReadOnlySpan<(int, int)>.Empty,
+                        .. isOut ? [(machine.Number, each.Number)] : ReadOnlySpan<(int, int)>.Empty,
+                    ]
+            );
         await CutAsync(ways, random, cancellation);
     }
 
@@ -256,7 +289,10 @@ internal sealed class MachineFaults(
     }
 
     private async Task CutAsync(
-        IEnumerable<(int From, int To)> ways, SeededRandom random, CancellationToken cancellation)
+        IEnumerable<(int From, int To)> ways,
+        SeededRandom random,
+        CancellationToken cancellation
+    )
     {
         if (Interlocked.Exchange(ref _isCut, 1) != 0)
         {

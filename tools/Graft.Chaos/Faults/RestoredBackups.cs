@@ -7,8 +7,7 @@ namespace Graft.Chaos;
 /// <param name="commands">Runs commands against the cluster under load.</param>
 /// <param name="history">Records the restored contents.</param>
 /// <param name="findings">Collects violations.</param>
-internal sealed class RestoredBackups(
-    Machine machine, ClusterCommands commands, History history, Findings findings)
+internal sealed class RestoredBackups(Machine machine, ClusterCommands commands, History history, Findings findings)
 {
     private readonly ClusterCommands _there = new([machine], [machine.Arguments[1]]);
 
@@ -25,8 +24,10 @@ internal sealed class RestoredBackups(
         // The backup fails while there is no leader.
         if (code == 0)
         {
-            if (await ClusterCommands.InsistAsync(() => RestoreAsync(file, begin, end, cancellation), cancellation)
-                is { } wrong)
+            if (
+                await ClusterCommands.InsistAsync(() => RestoreAsync(file, begin, end, cancellation), cancellation) is
+                { } wrong
+            )
             {
                 findings.Add($"a backup can't be restored {wrong}");
             }
@@ -67,10 +68,17 @@ internal sealed class RestoredBackups(
 
             var found = Answer.Found(said.Split('\n', StringSplitOptions.RemoveEmptyEntries));
 
-            history.Add(new Operation
-            {
-                Client = "backup", Kind = kind, Key = key, Begin = begin, End = end, Result = found.Numbers,
-            });
+            history.Add(
+                new Operation
+                {
+                    Client = "backup",
+                    Kind = kind,
+                    Key = key,
+                    Begin = begin,
+                    End = end,
+                    Result = found.Numbers,
+                }
+            );
         }
 
         return null;

@@ -4,8 +4,7 @@ namespace Graft.Chaos;
 /// <param name="machines">All machines.</param>
 /// <param name="commands">Detects when a node is back.</param>
 /// <param name="findings">Collects violations.</param>
-internal sealed class RollingRestart(
-    IReadOnlyList<Machine> machines, ClusterCommands commands, Findings findings)
+internal sealed class RollingRestart(IReadOnlyList<Machine> machines, ClusterCommands commands, Findings findings)
 {
     internal async Task MakeAsync(CancellationToken cancellation)
     {

@@ -7,8 +7,10 @@ namespace Graft.Chaos;
 /// <summary>All operations of a run, kept in memory and written to a file with one line each. Thread-safe.</summary>
 internal sealed class History : IDisposable
 {
-    private static readonly JsonSerializerOptions Format =
-        new() { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+    private static readonly JsonSerializerOptions Format = new()
+    {
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    };
 
     private readonly Lock _gate = new();
     private readonly List<Operation> _all = [];

@@ -6,17 +6,20 @@ namespace Graft.Chaos;
 internal static class HistoryChecker
 {
     /// <summary>Returns one message per violation; none if the history is linearizable.</summary>
-    internal static IEnumerable<string> Check(IReadOnlyList<Operation> history) => history
-        .GroupBy(static operation => operation.Key, StringComparer.Ordinal)
-        .SelectMany(static operations => KindOf(operations) switch
-        {
-            "read" or "write" => RegisterChecker.Check([.. operations]),
-            "append" or "items" => ListChecker.Check([.. operations]),
-            "add" or "elements" => SetChecker.Check([.. operations]),
-            "take" => LockChecker.Check([.. operations]),
-            "balances" => SumChecker.Check([.. operations]),
-            var other => [$"there's no operation '{other}'"],
-        });
+    internal static IEnumerable<string> Check(IReadOnlyList<Operation> history) =>
+        history
+            .GroupBy(static operation => operation.Key, StringComparer.Ordinal)
+            .SelectMany(static operations =>
+                KindOf(operations) switch
+                {
+                    "read" or "write" => RegisterChecker.Check([.. operations]),
+                    "append" or "items" => ListChecker.Check([.. operations]),
+                    "add" or "elements" => SetChecker.Check([.. operations]),
+                    "take" => LockChecker.Check([.. operations]),
+                    "balances" => SumChecker.Check([.. operations]),
+                    var other => [$"there's no operation '{other}'"],
+                }
+            );
 
     /// <summary>Describes an operation in a violation message.</summary>
     internal static string Name(Operation operation) =>

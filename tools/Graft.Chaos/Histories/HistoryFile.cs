@@ -67,10 +67,12 @@ internal sealed class HistoryFile
         catch (JsonException wrong)
         {
             throw new FormatException(
-                wrong.Path is null ? "it isn't complete JSON"
+                wrong.Path is null
+                    ? "it isn't complete JSON"
                     : $"{wrong.Path} has the wrong type: value, begin and end are whole numbers, result is a list of "
                         + "them, and the others are texts",
-                wrong);
+                wrong
+            );
         }
     }
 

@@ -7,7 +7,8 @@ internal static class ListChecker
     internal static IEnumerable<string> Check(IReadOnlyList<Operation> operations)
     {
         Operation[] reads = [.. operations.Where(static each => each.Kind == "items" && each.Outcome == Operation.Ok)];
-        Dictionary<long, Operation> appends = operations.Where(static each => each.Kind == "append")
+        Dictionary<long, Operation> appends = operations
+            .Where(static each => each.Kind == "append")
             .ToDictionary(static each => each.Value!.Value);
         IReadOnlyList<long> order = reads.MaxBy(static read => read.Result!.Count)?.Result ?? [];
         foreach (long value in order)
@@ -37,7 +38,10 @@ internal static class ListChecker
 
     // An operation must not end before the start of one that precedes it in the order.
     private static IEnumerable<string> CheckTimes(
-        Operation[] reads, Dictionary<long, Operation> appends, IReadOnlyList<long> order)
+        Operation[] reads,
+        Dictionary<long, Operation> appends,
+        IReadOnlyList<long> order
+    )
     {
         ILookup<int, Operation> byLength = reads.ToLookup(static read => read.Result!.Count);
         Operation? latest = null;

@@ -6,9 +6,12 @@ internal static class LockChecker
     internal static IEnumerable<string> Check(IReadOnlyList<Operation> operations)
     {
         Operation? latest = null;
-        foreach (IGrouping<long, Operation> same in operations.Where(static each => each.Outcome == Operation.Ok)
-            .GroupBy(static each => each.Result is [var number] ? number : 0)
-            .OrderBy(static same => same.Key))
+        foreach (
+            IGrouping<long, Operation> same in operations
+                .Where(static each => each.Outcome == Operation.Ok)
+                .GroupBy(static each => each.Result is [var number] ? number : 0)
+                .OrderBy(static same => same.Key)
+        )
         {
             Operation take = same.First();
             if (same.Key == 0 || same.Count() > 1)
@@ -26,8 +29,11 @@ internal static class LockChecker
         }
 
         // Every token that no client received must be explained by a write with an unknown outcome.
-        long last = operations.Where(static each => each.Result is not null).Select(static each => each.Result![0])
-            .DefaultIfEmpty().Max();
+        long last = operations
+            .Where(static each => each.Result is not null)
+            .Select(static each => each.Result![0])
+            .DefaultIfEmpty()
+            .Max();
         int most = operations.Count(static each => each.Outcome != Operation.Failed);
         if (last > most)
         {

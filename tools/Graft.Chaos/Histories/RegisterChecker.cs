@@ -39,7 +39,9 @@ internal static class RegisterChecker
         // A write with an unknown outcome that was never read may not have happened.
         Zone[] all = [.. values.Values.Where(static zone => zone.IsRead || zone.FirstEnd != long.MaxValue)];
         Zone[] solid =
-            [.. all.Where(static zone => zone.FirstEnd < zone.LastBegin).OrderBy(static zone => zone.FirstEnd)];
+        [
+            .. all.Where(static zone => zone.FirstEnd < zone.LastBegin).OrderBy(static zone => zone.FirstEnd),
+        ];
         for (int place = 1; place < solid.Length; place++)
         {
             if (solid[place].FirstEnd < solid[place - 1].LastBegin)

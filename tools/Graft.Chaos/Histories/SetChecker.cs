@@ -7,8 +7,9 @@ internal static class SetChecker
     {
         Operation[] adds = [.. operations.Where(static each => each.Kind == "add")];
         ILookup<long, Operation> byValue = adds.ToLookup(static add => add.Value!.Value);
-        foreach (Operation read in operations.Where(static each =>
-            each.Kind == "elements" && each.Outcome == Operation.Ok))
+        foreach (
+            Operation read in operations.Where(static each => each.Kind == "elements" && each.Outcome == Operation.Ok)
+        )
         {
             var found = read.Result!.ToHashSet();
             foreach (Operation lost in adds.Where(add => add.Latest < read.Begin && !found.Contains(add.Value!.Value)))
@@ -16,8 +17,11 @@ internal static class SetChecker
                 yield return $"{HistoryChecker.Name(lost)} was confirmed and is missing at {read.Begin}";
             }
 
-            foreach (long value in found.Where(value => byValue[value].All(add =>
-                add.Outcome == Operation.Failed || add.Begin > read.End)))
+            foreach (
+                long value in found.Where(value =>
+                    byValue[value].All(add => add.Outcome == Operation.Failed || add.Begin > read.End)
+                )
+            )
             {
                 yield return $"set {read.Key} has {value} at {read.Begin}, which wasn't added";
             }

@@ -15,35 +15,41 @@ internal sealed class ClusterCommands(IReadOnlyList<Machine> machines, IReadOnly
 
     /// <summary>Waits until all voters are up, as an operator does before stopping the next machine.</summary>
     /// <returns>An error message on timeout; otherwise null.</returns>
-    internal Task<string?> WaitUntilUpAsync(CancellationToken cancellation) => InsistAsync(
-        async () =>
-        {
-            (int code, string said) = await TypeAsync(cancellation, "status", "--check");
-            return code == 0 ? null : said;
-        },
-        cancellation);
+    internal Task<string?> WaitUntilUpAsync(CancellationToken cancellation) =>
+        InsistAsync(
+            async () =>
+            {
+                (int code, string said) = await TypeAsync(cancellation, "status", "--check");
+                return code == 0 ? null : said;
+            },
+            cancellation
+        );
 
     /// <summary>Bootstraps a cluster from nodes that were started without one.</summary>
     /// <returns>An error message on timeout; otherwise null.</returns>
-    internal Task<string?> FoundAsync(CancellationToken cancellation) => InsistAsync(
-        async () =>
-        {
-            (int code, string said) = await TypeAsync(cancellation, "bootstrap");
-            return code == 0 ? null : said;
-        },
-        cancellation);
+    internal Task<string?> FoundAsync(CancellationToken cancellation) =>
+        InsistAsync(
+            async () =>
+            {
+                (int code, string said) = await TypeAsync(cancellation, "bootstrap");
+                return code == 0 ? null : said;
+            },
+            cancellation
+        );
 
     /// <summary>Waits until all machines are voters, because earlier faults would have no cluster to disrupt.</summary>
     /// <returns>An error message on timeout; otherwise null.</returns>
-    internal Task<string?> WaitUntilCompleteAsync(CancellationToken cancellation) => InsistAsync(
-        async () =>
-        {
-            (int code, string said) = await TypeAsync(cancellation, "status", "--check");
-            return code == 0 && said.Contains($"{nodes.Count}/{nodes.Count} voters", StringComparison.Ordinal)
-                ? null
-                : said;
-        },
-        cancellation);
+    internal Task<string?> WaitUntilCompleteAsync(CancellationToken cancellation) =>
+        InsistAsync(
+            async () =>
+            {
+                (int code, string said) = await TypeAsync(cancellation, "status", "--check");
+                return code == 0 && said.Contains($"{nodes.Count}/{nodes.Count} voters", StringComparison.Ordinal)
+                    ? null
+                    : said;
+            },
+            cancellation
+        );
 
     /// <summary>Retries an action until it succeeds or times out.</summary>
     /// <param name="attempt">The action. Returns null on success, otherwise an error message.</param>

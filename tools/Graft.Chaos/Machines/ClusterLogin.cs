@@ -28,13 +28,14 @@ internal sealed class ClusterLogin
     {
         string names = string.Join(',', hosts.Distinct(StringComparer.Ordinal));
         (int code, string said) = await machine.TypeAsync(
-            ["init", directory, "--secret", "--cert", names], CancellationToken.None);
+            ["init", directory, "--secret", "--cert", names],
+            CancellationToken.None
+        );
         return code == 0 ? new ClusterLogin(directory) : throw new IOException($"graft init ended with {code}: {said}");
     }
 
     /// <summary>Configures a machine's nodes and commands to use the secret and the certificates.</summary>
-    internal void Give(Machine machine) =>
-        machine.Environment["GRAFT_CONFIG"] = Path.Join(_directory, "graft.yml");
+    internal void Give(Machine machine) => machine.Environment["GRAFT_CONFIG"] = Path.Join(_directory, "graft.yml");
 
     /// <summary>Creates the user and token that all clients share.</summary>
     /// <returns>An error message; null on success.</returns>
@@ -49,7 +50,8 @@ internal sealed class ClusterLogin
                 _token = said.Trim();
                 return code == 0 ? null : said;
             },
-            cancellation);
+            cancellation
+        );
     }
 
     /// <summary>
@@ -59,7 +61,8 @@ internal sealed class ClusterLogin
     {
         var policy = new X509ChainPolicy
         {
-            TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck,
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
         };
         policy.CustomTrustStore.ImportFromPemFile(Authority);
         var handler = new SocketsHttpHandler

@@ -50,7 +50,7 @@ internal sealed class Machine(int number, string directory, MachineNetwork netwo
 
     /// <summary>The graft command in this program's own directory.</summary>
     internal static IReadOnlyList<string> Graft { get; } =
-        [System.Environment.ProcessPath!, Path.Join(AppContext.BaseDirectory, "Graft.Cli.dll")];
+    [System.Environment.ProcessPath!, Path.Join(AppContext.BaseDirectory, "Graft.Cli.dll")];
 
     /// <summary>The graft command that the next start uses.</summary>
     internal IReadOnlyList<string> Installed { get; set; } = Graft;
@@ -84,7 +84,9 @@ internal sealed class Machine(int number, string directory, MachineNetwork netwo
         string[] words = ["-c", "exec \"$@\" >>\"$0\" 2>&1", output, .. network.PrefixFor(number), .. command];
         var start = new ProcessStartInfo("sh", words)
         {
-            UseShellExecute = false, WorkingDirectory = directory, RedirectStandardInput = true,
+            UseShellExecute = false,
+            WorkingDirectory = directory,
+            RedirectStandardInput = true,
         };
         foreach ((string name, string value) in Environment)
         {
@@ -101,8 +103,10 @@ internal sealed class Machine(int number, string directory, MachineNetwork netwo
         var found = new List<MachineProcess>();
         foreach (string folder in System.IO.Directory.EnumerateDirectories("/proc"))
         {
-            if (!int.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out int id)
-                || id == System.Environment.ProcessId)
+            if (
+                !int.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out int id)
+                || id == System.Environment.ProcessId
+            )
             {
                 continue;
             }
@@ -192,8 +196,12 @@ internal sealed class Machine(int number, string directory, MachineNetwork netwo
                 return null;
             }
 
-            if (ended.ExitCode == 1 && File.ReadLines(Log).TakeLast(LastLines).Any(static line =>
-                line.StartsWith("error: the node didn't start", StringComparison.Ordinal)))
+            if (
+                ended.ExitCode == 1
+                && File.ReadLines(Log)
+                    .TakeLast(LastLines)
+                    .Any(static line => line.StartsWith("error: the node didn't start", StringComparison.Ordinal))
+            )
             {
                 Start();
                 return null;

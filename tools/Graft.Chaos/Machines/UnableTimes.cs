@@ -38,8 +38,12 @@ internal sealed class UnableTimes
     {
         lock (_gate)
         {
-            return _all.Any(each => each.Part == part && each.From <= time && time <= each.Until
-                && (each.Until != double.MaxValue || each.From >= programBegan));
+            return _all.Any(each =>
+                each.Part == part
+                && each.From <= time
+                && time <= each.Until
+                && (each.Until != double.MaxValue || each.From >= programBegan)
+            );
         }
     }
 }

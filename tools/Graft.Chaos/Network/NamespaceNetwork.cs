@@ -21,7 +21,16 @@ internal sealed class NamespaceNetwork : MachineNetwork
 
     private static readonly string[] Unshare =
     [
-        "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", Shell, "sh",
+        "--net",
+        "--mount",
+        "--pid",
+        "--fork",
+        "--kill-child",
+        "--mount-proc",
+        "sh",
+        "-c",
+        Shell,
+        "sh",
     ];
 
     private readonly int _machines;
@@ -43,7 +52,9 @@ internal sealed class NamespaceNetwork : MachineNetwork
 
         var start = new ProcessStartInfo("unshare", [.. Unshare, "sh", "-c", "ip netns add probe && command -v ss"])
         {
-            RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            UseShellExecute = false,
         };
         try
         {
@@ -63,7 +74,8 @@ internal sealed class NamespaceNetwork : MachineNetwork
         string[] self = [Environment.ProcessPath!, Path.Join(AppContext.BaseDirectory, "Graft.Chaos.dll")];
         var start = new ProcessStartInfo("unshare", [.. Unshare, .. self, .. arguments])
         {
-            RedirectStandardInput = true, UseShellExecute = false,
+            RedirectStandardInput = true,
+            UseShellExecute = false,
         };
         start.Environment[Inside] = "1";
         using Process inside = Process.Start(start)!;
@@ -77,11 +89,15 @@ internal sealed class NamespaceNetwork : MachineNetwork
     /// <summary>
     /// Makes this process exit as soon as the process that started it in the namespaces exits, for any reason.
     /// </summary>
-    internal static void EndWithStarter() => new Thread(static () =>
-    {
-        Console.In.ReadToEnd();
-        Environment.Exit(1);
-    }) { IsBackground = true }.Start();
+    internal static void EndWithStarter() =>
+        new Thread(static () =>
+        {
+            Console.In.ReadToEnd();
+            Environment.Exit(1);
+        })
+        {
+            IsBackground = true,
+        }.Start();
 
     internal static async Task<NamespaceNetwork> CreateAsync(int machines)
     {

@@ -58,10 +58,10 @@ internal sealed partial class PageCopies(IReadOnlyList<string> nodes) : IDisposa
 
         // The leader exports one lag metric for each other member.
         HashSet<string> MembersOf(string group) =>
-        [
-            .. lags.Where(lag => lag.Groups["group"].Value == group && lag.Groups["lag"].Length <= LagDigitsMax)
-                .SelectMany(static lag => new[] { lag.Groups["node"].Value, lag.Groups["peer"].Value }),
-        ];
+            [
+                .. lags.Where(lag => lag.Groups["group"].Value == group && lag.Groups["lag"].Length <= LagDigitsMax)
+                    .SelectMany(static lag => new[] { lag.Groups["node"].Value, lag.Groups["peer"].Value }),
+            ];
     }
 
     private async Task<string> ReadAsync(string node, CancellationToken cancellation)
@@ -70,8 +70,10 @@ internal sealed partial class PageCopies(IReadOnlyList<string> nodes) : IDisposa
         {
             return await _http.GetStringAsync(new Uri($"http://{node}/metrics"), cancellation);
         }
-        catch (Exception down) when (down is HttpRequestException
-            || (down is TaskCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception down)
+            when (down is HttpRequestException
+                || (down is TaskCanceledException && !cancellation.IsCancellationRequested)
+            )
         {
             return "";
         }
@@ -80,6 +82,7 @@ internal sealed partial class PageCopies(IReadOnlyList<string> nodes) : IDisposa
     [GeneratedRegex(
         """_lag\{graft_node="(?<node>n\d+)",graft_group="(?<group>g\d+)",graft_peer="(?<peer>n\d+)"\} (?<lag>\d+)""",
         RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: 1000)]
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex Lag();
 }

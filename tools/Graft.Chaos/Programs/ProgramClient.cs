@@ -9,8 +9,8 @@ namespace Graft.Chaos;
 /// <param name="doors">The proxy address of each machine.</param>
 /// <param name="random">The client's own random source.</param>
 /// <param name="findings">Collects violations.</param>
-internal sealed class ProgramClient(
-    string name, string notes, Uri[] doors, SeededRandom random, Findings findings) : IDisposable
+internal sealed class ProgramClient(string name, string notes, Uri[] doors, SeededRandom random, Findings findings)
+    : IDisposable
 {
     private const int SizeMax = 3000;
     private const int ReadsPerThousand = 200;
@@ -34,7 +34,9 @@ internal sealed class ProgramClient(
         {
             _notes.Add('b', number);
             string query = string.Create(
-                CultureInfo.InvariantCulture, $"write?writer={name}&number={number}&size={random.Next(0, SizeMax)}");
+                CultureInfo.InvariantCulture,
+                $"write?writer={name}&number={number}&size={random.Next(0, SizeMax)}"
+            );
             (bool isDone, string answer) = await AskAsync(HttpMethod.Post, query);
             _notes.Add(isDone ? 'c' : 'f', number, isDone ? "" : answer);
             _confirmed = isDone ? number : _confirmed;
@@ -64,8 +66,10 @@ internal sealed class ProgramClient(
             using HttpResponseMessage response = await _http.SendAsync(request);
             string answer = await response.Content.ReadAsStringAsync();
             Answered += response.IsSuccessStatusCode ? 1 : 0;
-            return (response.IsSuccessStatusCode, $"{(int)response.StatusCode} {answer.ReplaceLineEndings(" ")}"
-                [(response.IsSuccessStatusCode ? 4 : 0)..]);
+            return (
+                response.IsSuccessStatusCode,
+                $"{(int)response.StatusCode} {answer.ReplaceLineEndings(" ")}"[(response.IsSuccessStatusCode ? 4 : 0)..]
+            );
         }
         catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
         {

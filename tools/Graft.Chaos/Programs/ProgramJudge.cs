@@ -48,7 +48,8 @@ internal sealed class ProgramJudge(string notes, Uri[] doors, Findings findings)
                     when,
                     writer,
                     "was confirmed and is missing",
-                    writer.Confirmed.Where(each => !present.Contains(each)));
+                    writer.Confirmed.Where(each => !present.Contains(each))
+                );
                 HashSet<long> begun = after.Single(each => each.Writer == writer.Writer).Begun;
                 Tell(when, writer, "is there, and nobody wrote it", present.Where(each => !begun.Contains(each)));
             }

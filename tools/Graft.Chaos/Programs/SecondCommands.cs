@@ -10,7 +10,10 @@ namespace Graft.Chaos;
 /// <param name="command">The command.</param>
 /// <param name="random">This object's own random source.</param>
 internal sealed class SecondCommands(
-    IReadOnlyList<Machine> machines, IReadOnlyList<string> command, SeededRandom random)
+    IReadOnlyList<Machine> machines,
+    IReadOnlyList<string> command,
+    SeededRandom random
+)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 

@@ -45,9 +45,7 @@ internal sealed class DatabaseRun : LayerRun
     }
 
     protected override IReadOnlyList<string> ArgumentsFor(int machine) =>
-    [
-        .. StartOf(machine, Nodes), .. _released is null ? [] : (ReadOnlySpan<string>)["--no-bootstrap"],
-    ];
+        [.. StartOf(machine, Nodes), .. _released is null ? [] : (ReadOnlySpan<string>)["--no-bootstrap"]];
 
     protected override MachineFaults NewFaults() =>
         new(Machines, Network, Timeline, Findings, hasProgram: false, Options.Only, () => _faults!.Now);
@@ -74,7 +72,11 @@ internal sealed class DatabaseRun : LayerRun
             new GuestMember(guest, commands, Findings),
             new RestoredBackups(vault, commands, _history, Findings),
             Timeline,
-            Findings) { HasReleased = _released is not null };
+            Findings
+        )
+        {
+            HasReleased = _released is not null,
+        };
         await _faults.PrepareAsync(Root, Random.Fork());
     }
 
@@ -104,16 +106,21 @@ internal sealed class DatabaseRun : LayerRun
         var counter = new ValueCounter();
         _clients =
         [
-            .. Enumerable.Range(1, ClientsOfEach)
+            .. Enumerable
+                .Range(1, ClientsOfEach)
                 .SelectMany(_ => (IDatabase[])[NewHttp(), NewHttp(isQueued: true), NewHrana(), NewData(), NewNative()])
-                .Select((database, place) =>
-                    new DatabaseClient($"{database.Name}{place}", database, _history, counter, Random.Fork())),
+                .Select(
+                    (database, place) =>
+                        new DatabaseClient($"{database.Name}{place}", database, _history, counter, Random.Fork())
+                ),
         ];
         _judge = new DatabaseClient("judge", NewHttp(), _history, counter, Random.Fork());
         using CancellationTokenSource patience = NewPatience(cancellation);
         using HttpDatabase database = NewHttp();
-        while (await database.WriteAsync(DatabaseSchema.Statements) is { Outcome: not Operation.Ok } failed
-            && !failed.Why.Contains("already exists", StringComparison.Ordinal))
+        while (
+            await database.WriteAsync(DatabaseSchema.Statements) is { Outcome: not Operation.Ok } failed
+            && !failed.Why.Contains("already exists", StringComparison.Ordinal)
+        )
         {
             if (patience.IsCancellationRequested)
             {
@@ -184,8 +191,12 @@ internal sealed class DatabaseRun : LayerRun
     protected override async Task EndAsync(CancellationToken cancellation)
     {
         using CancellationTokenSource patience = NewPatience(cancellation);
-        foreach (string list in _history.All.Where(static each => each.Kind == "append")
-            .Select(static each => each.Key).Distinct(StringComparer.Ordinal))
+        foreach (
+            string list in _history
+                .All.Where(static each => each.Kind == "append")
+                .Select(static each => each.Key)
+                .Distinct(StringComparer.Ordinal)
+        )
         {
             await _judge!.InsistAsync("items", list, DatabaseSchema.ReadList(list), patience.Token);
         }
@@ -210,13 +221,20 @@ internal sealed class DatabaseRun : LayerRun
 
     // Use a long election timeout: on a busy machine, a leader is often silent for half a second.
     private string[] StartOf(int machine, IReadOnlyList<string> cluster) =>
-    [
-        "start", AddressOf(machine), "-c", string.Join(',', cluster), "--data", "data", "--election-timeout", "3s",
-        .. _hasLogins ? [] : (ReadOnlySpan<string>)["--allow-anonymous"],
-    ];
+        [
+            "start",
+            AddressOf(machine),
+            "-c",
+            string.Join(',', cluster),
+            "--data",
+            "data",
+            "--election-timeout",
+            "3s",
+            .. _hasLogins ? [] : (ReadOnlySpan<string>)["--allow-anonymous"],
+        ];
 
-    private NodeChoice NewChoice() => new(
-        [.. Nodes.Select(node => new Uri($"{(_login is null ? "http" : "https")}://{node}/"))], Random.Fork());
+    private NodeChoice NewChoice() =>
+        new([.. Nodes.Select(node => new Uri($"{(_login is null ? "http" : "https")}://{node}/"))], Random.Fork());
 
     private HttpDatabase NewHttp(bool isQueued = false) => new(NewChoice(), NewClient(), isQueued);
 

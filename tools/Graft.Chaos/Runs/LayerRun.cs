@@ -99,7 +99,8 @@ internal abstract class LayerRun : IDisposable
     {
         var machine = new Machine(number, Path.Join(Root, $"machine{number}"), Network)
         {
-            Arguments = arguments, Installed = InstalledAtFirst,
+            Arguments = arguments,
+            Installed = InstalledAtFirst,
         };
         _started.Add(machine);
         return machine;
@@ -181,15 +182,22 @@ internal abstract class LayerRun : IDisposable
         Tell(Findings.Count == 0 ? "passed: " : "FAILED: ", start);
     }
 
-    private void Tell(string result, long start) => Console.WriteLine(string.Create(
-        CultureInfo.InvariantCulture,
-        $"{result}{Stopwatch.GetElapsedTime(start).TotalMinutes:F1} minutes, {Describe()}; {Timeline.Summary}"));
+    private void Tell(string result, long start) =>
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{result}{Stopwatch.GetElapsedTime(start).TotalMinutes:F1} minutes, {Describe()}; {Timeline.Summary}"
+            )
+        );
 
     // Inject one fault, or two or three overlapping ones, then pause for a time that may or may not allow full
     // recovery.
     private async Task MakeFaultsAsync(MachineFaults faults, CancellationToken cancellation)
     {
-        int count = Random.Chance(600) ? 1 : Random.Chance(700) ? 2 : 3;
+        int count =
+            Random.Chance(600) ? 1
+            : Random.Chance(700) ? 2
+            : 3;
         var making = new List<Task>();
         for (int made = 0; made < count; made++)
         {

@@ -20,14 +20,16 @@ internal sealed class ProgramRun : LayerRun
         Directory.CreateDirectory(Notes);
         Uri[] doors =
         [
-            .. Enumerable.Range(1, Count).Select(
-                number => new Uri($"http://{network.Find(number, ClusterPorts.Door)}/")),
+            .. Enumerable
+                .Range(1, Count)
+                .Select(number => new Uri($"http://{network.Find(number, ClusterPorts.Door)}/")),
         ];
         _copies = new PageCopies(Nodes);
         _judge = new ProgramJudge(Notes, doors, Findings);
         _clients =
         [
-            .. Enumerable.Range(1, Clients)
+            .. Enumerable
+                .Range(1, Clients)
                 .Select(number => new ProgramClient($"h{number}", Notes, doors, Random.Fork(), Findings)),
         ];
     }
@@ -53,9 +55,24 @@ internal sealed class ProgramRun : LayerRun
         string port = $"{Network.Find(machine, ClusterPorts.Program).Port}";
         return
         [
-            "run", Nodes[machine - 1], "-c", string.Join(',', Nodes), "--allow-anonymous", "--data", "data",
-            "--database", "app.db", "--listen", $"{Network.Find(machine, ClusterPorts.Door)}={port}",
-            "--", .. Program, "serve", port, Notes, $"{machine}", $"{Workers}",
+            "run",
+            Nodes[machine - 1],
+            "-c",
+            string.Join(',', Nodes),
+            "--allow-anonymous",
+            "--data",
+            "data",
+            "--database",
+            "app.db",
+            "--listen",
+            $"{Network.Find(machine, ClusterPorts.Door)}={port}",
+            "--",
+            .. Program,
+            "serve",
+            port,
+            Notes,
+            $"{machine}",
+            $"{Workers}",
         ];
     }
 
@@ -70,10 +87,12 @@ internal sealed class ProgramRun : LayerRun
         var disks = new LostDisks(Machines, Nodes, Findings);
         _others =
         [
-            new Fault(
-                "disk lost", (machine, random, stop) => WhenCompleteAsync(disks.LoseAsync, machine, random, stop)),
-            new Fault(
-                "log spoiled", (machine, random, stop) => WhenCompleteAsync(disks.SpoilAsync, machine, random, stop)),
+            new Fault("disk lost", (machine, random, stop) =>
+                WhenCompleteAsync(disks.LoseAsync, machine, random, stop)
+            ),
+            new Fault("log spoiled", (machine, random, stop) =>
+                WhenCompleteAsync(disks.SpoilAsync, machine, random, stop)
+            ),
             .. clocks is null ? [] : (ReadOnlySpan<Fault>)[new("clock wrong", WrongClocks.JumpAsync)],
         ];
     }
@@ -83,7 +102,8 @@ internal sealed class ProgramRun : LayerRun
         Func<Machine, SeededRandom, CancellationToken, Task> make,
         Machine machine,
         SeededRandom random,
-        CancellationToken stop)
+        CancellationToken stop
+    )
     {
         if (await _copies.WaitUntilCompleteAsync(new ClusterCommands(Machines, Nodes), stop))
         {
@@ -99,8 +119,7 @@ internal sealed class ProgramRun : LayerRun
     protected override Task CallAsync(CancellationToken stop)
     {
         var commands = new SecondCommands(Machines, [.. Program, "once", Notes, "x1"], Random.Fork());
-        return Task.WhenAll(
-        [
+        return Task.WhenAll([
             commands.RunAsync(stop),
             .. _clients.Select(client => Task.Run(() => client.RunAsync(stop), CancellationToken.None)),
         ]);
@@ -117,7 +136,8 @@ internal sealed class ProgramRun : LayerRun
         if (lives.LeftBehind > 0)
         {
             Console.WriteLine(
-                $"  {lives.LeftBehind} programs lived on after node and supervisor were killed or frozen");
+                $"  {lives.LeftBehind} programs lived on after node and supervisor were killed or frozen"
+            );
         }
     }
 

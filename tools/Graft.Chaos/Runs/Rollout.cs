@@ -29,16 +29,18 @@ internal sealed class Rollout
         IReadOnlyList<string> released,
         Timeline timeline,
         Findings findings,
-        SeededRandom random)
+        SeededRandom random
+    )
     {
         (_commands, _released, _timeline, _findings) = (commands, released, timeline, findings);
         int first = random.Next(0, machines.Count - 1);
         Machine[][] order =
-            [.. machines.Skip(first).Concat(machines.Take(first)).Select(static machine => new[] { machine })];
+        [
+            .. machines.Skip(first).Concat(machines.Take(first)).Select(static machine => new[] { machine }),
+        ];
         _steps = random.Chance(AtOncePerThousand)
             ? new Queue<(Machine[], bool)>([([.. machines], true)])
-            : new Queue<(Machine[], bool)>(
-            [
+            : new Queue<(Machine[], bool)>([
                 .. order[..^1].Select(static machine => (machine, true)),
                 .. order[..^1].Select(static machine => (machine, false)),
                 .. order.Reverse().Select(static machine => (machine, true)),
@@ -50,7 +52,10 @@ internal sealed class Rollout
     internal async Task<bool> AdvanceAsync(CancellationToken cancellation)
     {
         (Machine[] machines, bool isForward) = _steps.Dequeue();
-        string what = !isForward ? "taken back" : machines.Length > 1 ? "all upgraded at once" : "upgraded";
+        string what =
+            !isForward ? "taken back"
+            : machines.Length > 1 ? "all upgraded at once"
+            : "upgraded";
         _timeline.Begin(what, $"machine {string.Join(", ", machines.Select(static machine => machine.Number))}");
         foreach (Machine machine in machines)
         {

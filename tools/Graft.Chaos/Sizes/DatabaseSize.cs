@@ -37,16 +37,23 @@ internal sealed record DatabaseSize(double Gigabytes, long Rows)
         double count = rows ?? Math.Round(gigabytes * RowsOfGigabyte);
         if (count is < Factor or > int.MaxValue)
         {
-            throw new FormatException(string.Create(
-                CultureInfo.InvariantCulture, $"That gives {count} rows. A table has {Factor} to {int.MaxValue}."));
+            throw new FormatException(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"That gives {count} rows. A table has {Factor} to {int.MaxValue}."
+                )
+            );
         }
 
         double bytes = Math.Round(gigabytes * Giga / count);
         return bytes is >= RowBytesMin and <= RowBytesMax
             ? new DatabaseSize(gigabytes, (long)count)
-            : throw new FormatException(string.Create(
-                CultureInfo.InvariantCulture,
-                $"That gives rows of {bytes} bytes. A row has {RowBytesMin} to {RowBytesMax}: change --rows."));
+            : throw new FormatException(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"That gives rows of {bytes} bytes. A row has {RowBytesMin} to {RowBytesMax}: change --rows."
+                )
+            );
     }
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Gigabytes:0.######} GB");

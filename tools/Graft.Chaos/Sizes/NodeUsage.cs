@@ -23,9 +23,15 @@ internal sealed class NodeUsage(IReadOnlyList<Machine> machines)
         {
             foreach (Machine machine in machines)
             {
-                Memory = Math.Max(Memory, machine.Find()
-                    .Where(static process => process.Part == ProcessPart.Node)
-                    .Select(static process => MemoryOf(process.Id)).DefaultIfEmpty().Max());
+                Memory = Math.Max(
+                    Memory,
+                    machine
+                        .Find()
+                        .Where(static process => process.Part == ProcessPart.Node)
+                        .Select(static process => MemoryOf(process.Id))
+                        .DefaultIfEmpty()
+                        .Max()
+                );
                 Disk = Math.Max(Disk, SizeOf(machine.Data));
             }
 

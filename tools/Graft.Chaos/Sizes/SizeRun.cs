@@ -44,7 +44,10 @@ internal sealed class SizeRun(ChaosOptions options, DatabaseSize size, MachineNe
     }
 
     private async Task<IReadOnlyList<Figure>> MeasureAsync(
-        string root, DatabaseSize measured, CancellationToken cancellation)
+        string root,
+        DatabaseSize measured,
+        CancellationToken cancellation
+    )
     {
         Console.WriteLine($"{measured}, {measured.Rows} rows, {measured.Clients} clients");
         string directory = Path.Join(root, string.Create(CultureInfo.InvariantCulture, $"{measured.Gigabytes}"));
@@ -63,14 +66,17 @@ internal sealed class SizeRun(ChaosOptions options, DatabaseSize size, MachineNe
     private bool Compare(IReadOnlyList<Figure> small, IReadOnlyList<Figure> large)
     {
         bool hasOutgrown = false;
-        Console.WriteLine($"{"",-62}{size.Tenth,10}{size,10}");
+        Console.WriteLine($"{"", -62}{size.Tenth, 10}{size, 10}");
         foreach ((Figure before, Figure after) in small.Zip(large))
         {
             bool isWrong = after.HasOutgrown(before, DatabaseSize.Factor);
             hasOutgrown |= isWrong;
-            Console.WriteLine(string.Create(
-                CultureInfo.InvariantCulture,
-                $"{after.Name,-62}{before.Value,10:F1}{after.Value,10:F1}{(isWrong ? "  WRONG" : "")}"));
+            Console.WriteLine(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{after.Name, -62}{before.Value, 10:F1}{after.Value, 10:F1}{(isWrong ? "  WRONG" : "")}"
+                )
+            );
         }
 
         Console.WriteLine(hasOutgrown ? "FAILED: something grows faster than the data" : "passed");

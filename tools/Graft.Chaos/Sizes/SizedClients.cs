@@ -18,11 +18,16 @@ internal sealed class SizedClients(SizedDatabase database, int count, long rows,
     /// <summary>The number of rows written.</summary>
     internal long Written => _written.Sum();
 
-    internal Task RunAsync(CancellationToken stop) => Task.WhenAll(Enumerable.Range(0, count).Select(client =>
-    {
-        SeededRandom own = random.Fork();
-        return Task.Run(() => RunAsync(client, own, stop), CancellationToken.None);
-    }));
+    internal Task RunAsync(CancellationToken stop) =>
+        Task.WhenAll(
+            Enumerable
+                .Range(0, count)
+                .Select(client =>
+                {
+                    SeededRandom own = random.Fork();
+                    return Task.Run(() => RunAsync(client, own, stop), CancellationToken.None);
+                })
+        );
 
     private async Task RunAsync(int client, SeededRandom own, CancellationToken stop)
     {
@@ -34,7 +39,8 @@ internal sealed class SizedClients(SizedDatabase database, int count, long rows,
             await database.WriteAsync(
                 place,
                 ["INSERT OR IGNORE INTO notes VALUES (?, ?)", client, _written[client] + 1],
-                CancellationToken.None);
+                CancellationToken.None
+            );
             _written[client]++;
             Waits.Add(begin, Timeline.Now);
 

@@ -32,14 +32,18 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
     private readonly long _rows = size.Rows;
     private readonly List<Figure> _figures = [];
     private readonly Machine[] _machines =
-        [.. Enumerable.Range(1, Newcomer).Select(number => NewMachine(number, root, network))];
+    [
+        .. Enumerable.Range(1, Newcomer).Select(number => NewMachine(number, root, network)),
+    ];
 
     /// <summary>Runs the whole measurement, then kills all processes.</summary>
     /// <exception cref="InvalidDataException">Data was lost or a request was rejected.</exception>
     internal async Task<IReadOnlyList<Figure>> MeasureAsync(CancellationToken cancellation)
     {
         using SizedDatabase database = new(
-            [.. _machines.Select(machine => new Uri($"http://{AddressOf(network, machine.Number)}/"))], LayerRun.Count);
+            [.. _machines.Select(machine => new Uri($"http://{AddressOf(network, machine.Number)}/"))],
+            LayerRun.Count
+        );
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var usage = new NodeUsage(_machines);
         Task watching = usage.WatchAsync(stop.Token);
@@ -77,8 +81,15 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
         {
             Arguments =
             [
-                "start", AddressOf(network, number), "-c", SeedsOf(network), "--data", "data", "--election-timeout",
-                "3s", "--allow-anonymous",
+                "start",
+                AddressOf(network, number),
+                "-c",
+                SeedsOf(network),
+                "--data",
+                "data",
+                "--election-timeout",
+                "3s",
+                "--allow-anonymous",
             ],
         };
 
@@ -93,39 +104,59 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
         Array.ForEach(_machines[..LayerRun.Count], static machine => machine.Start());
         await WaitForVotersAsync(LayerRun.Count, cancellation);
         await database.WriteAsync(
-            0, ["CREATE TABLE IF NOT EXISTS items(id INTEGER PRIMARY KEY, payload TEXT)"], cancellation);
+            0,
+            ["CREATE TABLE IF NOT EXISTS items(id INTEGER PRIMARY KEY, payload TEXT)"],
+            cancellation
+        );
         await database.WriteAsync(
             0,
             ["CREATE TABLE IF NOT EXISTS notes(client INTEGER, number INTEGER, PRIMARY KEY(client, number))"],
-            cancellation);
+            cancellation
+        );
         double begin = Timeline.Now;
         SeededRandom[] each = [.. Enumerable.Range(0, Fillers).Select(_ => random.Fork())];
-        await Task.WhenAll(each.Index().Select(filler => Task.Run(
-            async () =>
-            {
-                for (long first = 1 + (filler.Index * RowsAtOnce); first <= _rows; first += Fillers * RowsAtOnce)
-                {
-                    string[] payloads =
-                    [
-                        .. Enumerable.Range(0, (int)Math.Min(RowsAtOnce, 1 + _rows - first))
-                            .Select(_ => NewPayload(filler.Item)),
-                    ];
-                    await database.WriteAsync(
-                        filler.Index,
-                        [
-                            "INSERT OR IGNORE INTO items SELECT ? + key, value FROM json_each(?)", first,
-                            JsonSerializer.Serialize(payloads),
-                        ],
-                        cancellation);
-                }
-            },
-            cancellation)));
+        await Task.WhenAll(
+            each.Index()
+                .Select(filler =>
+                    Task.Run(
+                        async () =>
+                        {
+                            for (
+                                long first = 1 + (filler.Index * RowsAtOnce);
+                                first <= _rows;
+                                first += Fillers * RowsAtOnce
+                            )
+                            {
+                                string[] payloads =
+                                [
+                                    .. Enumerable
+                                        .Range(0, (int)Math.Min(RowsAtOnce, 1 + _rows - first))
+                                        .Select(_ => NewPayload(filler.Item)),
+                                ];
+                                await database.WriteAsync(
+                                    filler.Index,
+                                    [
+                                        "INSERT OR IGNORE INTO items SELECT ? + key, value FROM json_each(?)",
+                                        first,
+                                        JsonSerializer.Serialize(payloads),
+                                    ],
+                                    cancellation
+                                );
+                            }
+                        },
+                        cancellation
+                    )
+                )
+        );
         Tell($"{_rows} rows are there", begin);
     }
 
-    private string NewPayload(SeededRandom own) => string.Concat(
-        Enumerable.Range(0, (size.TextBytes + DigitsOfNumber - 1) / DigitsOfNumber)
-            .Select(_ => own.NextUInt64().ToString("x16", CultureInfo.InvariantCulture)))[..size.TextBytes];
+    private string NewPayload(SeededRandom own) =>
+        string.Concat(
+            Enumerable
+                .Range(0, (size.TextBytes + DigitsOfNumber - 1) / DigitsOfNumber)
+                .Select(_ => own.NextUInt64().ToString("x16", CultureInfo.InvariantCulture))
+        )[..size.TextBytes];
 
     private async Task MigrateAsync(SizedDatabase database, ClientWaits waits, CancellationToken cancellation)
     {
@@ -133,8 +164,9 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
         double begin = Timeline.Now;
         _machines[^1].Start();
         Task<double> joining = JoinAsync();
-        await MeasureAsync("during ALTER TABLE", LeastWait, () => database.WriteAsync(
-            0, ["ALTER TABLE items ADD COLUMN kind INTEGER"], cancellation));
+        await MeasureAsync("during ALTER TABLE", LeastWait, () =>
+            database.WriteAsync(0, ["ALTER TABLE items ADD COLUMN kind INTEGER"], cancellation)
+        );
         await MeasureAsync("during UPDATE of all rows", LeastWait, async () =>
         {
             for (long first = 1; first <= _rows; first += UpdatedAtOnce)
@@ -142,11 +174,13 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
                 await database.WriteAsync(
                     0,
                     ["UPDATE items SET kind = id % 1000 WHERE id BETWEEN ? AND ?", first, first + UpdatedAtOnce - 1],
-                    cancellation);
+                    cancellation
+                );
             }
         });
-        await MeasureAsync("during CREATE INDEX", LeastWait, () => database.WriteLongAsync(
-            "CREATE INDEX IF NOT EXISTS items_kind ON items(kind, id)", cancellation));
+        await MeasureAsync("during CREATE INDEX", LeastWait, () =>
+            database.WriteLongAsync("CREATE INDEX IF NOT EXISTS items_kind ON items(kind, id)", cancellation)
+        );
         _figures.Add(new Figure("a new node votes after, s", await joining, LeastTime));
 
         async Task<double> JoinAsync()
@@ -176,7 +210,10 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
         double from = Timeline.Now;
         _machines[leader].KillAll();
         await database.WriteAsync(
-            (leader + 1) % LayerRun.Count, ["INSERT OR IGNORE INTO notes VALUES (-1, 1)"], cancellation);
+            (leader + 1) % LayerRun.Count,
+            ["INSERT OR IGNORE INTO notes VALUES (-1, 1)"],
+            cancellation
+        );
         double begin = Timeline.Now;
         _machines[leader].Start();
         await database.WaitUntilReadyAsync(leader, cancellation);
@@ -197,7 +234,8 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
         for (int place = 0; place < _machines.Length; place++)
         {
             await database.WaitUntilReadyAsync(place, cancellation);
-            const string Sql = "SELECT (SELECT count(*) FROM items WHERE kind = id % 1000) || ' rows, ' "
+            const string Sql =
+                "SELECT (SELECT count(*) FROM items WHERE kind = id % 1000) || ' rows, ' "
                 + "|| (SELECT count(*) FROM notes WHERE client >= 0) || ' notes, ' "
                 + "|| (SELECT group_concat(integrity_check) FROM pragma_integrity_check)";
             string found = await database.ReadOwnAsync(place, Sql, cancellation);
@@ -214,8 +252,8 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
     {
         while (true)
         {
-            (int code, string said) =
-                await _machines[0].TypeAsync(["status", "--check", "-c", SeedsOf(network)], cancellation);
+            (int code, string said) = await _machines[0]
+                .TypeAsync(["status", "--check", "-c", SeedsOf(network)], cancellation);
             if (code == 0 && said.Contains($"{count}/{count} voters", StringComparison.Ordinal))
             {
                 return;
@@ -231,6 +269,6 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
         Tell(when, from);
     }
 
-    private static void Tell(string what, double begin) => Console.WriteLine(
-        string.Create(CultureInfo.InvariantCulture, $"  {Timeline.Now - begin,7:F1} s  {what}"));
+    private static void Tell(string what, double begin) =>
+        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {Timeline.Now - begin, 7:F1} s  {what}"));
 }

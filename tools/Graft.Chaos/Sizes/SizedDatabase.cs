@@ -29,16 +29,20 @@ internal sealed class SizedDatabase(IReadOnlyList<Uri> nodes, int members) : IDi
         PostAsync(0, $"{WritePath}&step_budget=100000000", [sql], cancellation);
 
     /// <summary>Reads one value with a linearizable query.</summary>
-    internal Task<string> ReadAsync(int place, string sql, CancellationToken cancellation) => InsistAsync(
-        place,
-        node => new HttpRequestMessage(HttpMethod.Get, new Uri(node, QueryOf("linearizable", sql))),
-        cancellation);
+    internal Task<string> ReadAsync(int place, string sql, CancellationToken cancellation) =>
+        InsistAsync(
+            place,
+            node => new HttpRequestMessage(HttpMethod.Get, new Uri(node, QueryOf("linearizable", sql))),
+            cancellation
+        );
 
     /// <summary>Reads one value from a node's local state.</summary>
-    internal Task<string> ReadOwnAsync(int place, string sql, CancellationToken cancellation) => InsistAsync(
-        0,
-        _ => new HttpRequestMessage(HttpMethod.Get, new Uri(nodes[place], QueryOf("none", sql))),
-        cancellation);
+    internal Task<string> ReadOwnAsync(int place, string sql, CancellationToken cancellation) =>
+        InsistAsync(
+            0,
+            _ => new HttpRequestMessage(HttpMethod.Get, new Uri(nodes[place], QueryOf("none", sql))),
+            cancellation
+        );
 
     /// <summary>Finds the leader.</summary>
     /// <returns>The leader's address.</returns>
@@ -65,7 +69,9 @@ internal sealed class SizedDatabase(IReadOnlyList<Uri> nodes, int members) : IDi
             try
             {
                 using HttpResponseMessage answer = await _http.GetAsync(
-                    new Uri(nodes[place], "readyz?sync&timeout=10s"), cancellation);
+                    new Uri(nodes[place], "readyz?sync&timeout=10s"),
+                    cancellation
+                );
                 if (answer.IsSuccessStatusCode)
                 {
                     return;
@@ -90,10 +96,14 @@ internal sealed class SizedDatabase(IReadOnlyList<Uri> nodes, int members) : IDi
             {
                 Content = JsonContent.Create(new[] { statement }),
             },
-            cancellation);
+            cancellation
+        );
 
     private async Task<string> InsistAsync(
-        int place, Func<Uri, HttpRequestMessage> newRequest, CancellationToken cancellation)
+        int place,
+        Func<Uri, HttpRequestMessage> newRequest,
+        CancellationToken cancellation
+    )
     {
         for (int tries = 0; ; tries++)
         {

@@ -7,8 +7,9 @@ public class AdHocMiscellaneousQueryTests(NonSharedFixture setup) : AdHocMiscell
     protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 
     protected override DbContextOptionsBuilder SetParameterizedCollectionMode(
-        DbContextOptionsBuilder optionsBuilder, ParameterTranslationMode parameterizedCollectionMode) =>
-        optionsBuilder.Set(options => options.WithUseParameterizedCollectionMode(parameterizedCollectionMode));
+        DbContextOptionsBuilder optionsBuilder,
+        ParameterTranslationMode parameterizedCollectionMode
+    ) => optionsBuilder.Set(options => options.WithUseParameterizedCollectionMode(parameterizedCollectionMode));
 
     protected override Task Seed2951(Context2951 context) =>
         context.Database.ExecuteSqlRawAsync("CREATE TABLE ZeroKey(Id int); INSERT INTO ZeroKey VALUES(NULL)");
@@ -20,8 +21,9 @@ public class NonSharedPrimitiveCollectionsQueryTests(NonSharedFixture setup)
     protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 
     protected override DbContextOptionsBuilder SetParameterizedCollectionMode(
-        DbContextOptionsBuilder optionsBuilder, ParameterTranslationMode parameterizedCollectionMode) =>
-        optionsBuilder.Set(options => options.WithUseParameterizedCollectionMode(parameterizedCollectionMode));
+        DbContextOptionsBuilder optionsBuilder,
+        ParameterTranslationMode parameterizedCollectionMode
+    ) => optionsBuilder.Set(options => options.WithUseParameterizedCollectionMode(parameterizedCollectionMode));
 }
 
 public class AdHocPrecompiledQueryTests(NonSharedFixture setup, ITestOutputHelper output)
@@ -36,14 +38,17 @@ public class AdHocPrecompiledQueryTests(NonSharedFixture setup, ITestOutputHelpe
 
 public class AdHocQuerySplittingQueryTests(NonSharedFixture setup) : AdHocQuerySplittingQueryTestBase(setup)
 {
-    private static readonly FieldInfo Splitting = typeof(RelationalOptionsExtension)
-        .GetField("_querySplittingBehavior", BindingFlags.NonPublic | BindingFlags.Instance);
+    private static readonly FieldInfo Splitting = typeof(RelationalOptionsExtension).GetField(
+        "_querySplittingBehavior",
+        BindingFlags.NonPublic | BindingFlags.Instance
+    );
 
     protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 
     protected override DbContextOptionsBuilder SetQuerySplittingBehavior(
-        DbContextOptionsBuilder optionsBuilder, QuerySplittingBehavior splittingBehavior) =>
-        optionsBuilder.Set(options => options.WithUseQuerySplittingBehavior(splittingBehavior));
+        DbContextOptionsBuilder optionsBuilder,
+        QuerySplittingBehavior splittingBehavior
+    ) => optionsBuilder.Set(options => options.WithUseQuerySplittingBehavior(splittingBehavior));
 
     protected override DbContextOptionsBuilder ClearQuerySplittingBehavior(DbContextOptionsBuilder optionsBuilder) =>
         optionsBuilder.Set(options =>
@@ -73,8 +78,11 @@ public class MappingQueryTests(MappingQueryTests.Setup setup) : MappingQueryTest
         protected override void OnModelCreating(ModelBuilder modelBuilder, DbContext context)
         {
             base.OnModelCreating(modelBuilder, context);
-            modelBuilder.Entity<MappedCustomer>().ToTable("Customers")
-                .Property(customer => customer.CompanyName2).HasColumnName("CompanyName");
+            modelBuilder
+                .Entity<MappedCustomer>()
+                .ToTable("Customers")
+                .Property(customer => customer.CompanyName2)
+                .HasColumnName("CompanyName");
         }
     }
 }
@@ -89,15 +97,19 @@ public class NullSemanticsQueryTests(NullSemanticsQuerySetup setup)
 {
     protected override NullSemanticsContext CreateContext(bool useRelationalNulls = false)
     {
-        var context = new NullSemanticsContext(new DbContextOptionsBuilder(Fixture.CreateOptions())
-            .Set(options => options.WithUseRelationalNulls(useRelationalNulls)).Options);
+        var context = new NullSemanticsContext(
+            new DbContextOptionsBuilder(Fixture.CreateOptions())
+                .Set(options => options.WithUseRelationalNulls(useRelationalNulls))
+                .Options
+        );
         context.ChangeTracker.QueryTrackingBehavior = QueryTrackingBehavior.NoTracking;
         return context;
     }
 }
 
 public class PrecompiledQueryTests(PrecompiledQueryTests.Setup setup, ITestOutputHelper output)
-    : PrecompiledQueryRelationalTestBase(setup, output), IClassFixture<PrecompiledQueryTests.Setup>
+    : PrecompiledQueryRelationalTestBase(setup, output),
+        IClassFixture<PrecompiledQueryTests.Setup>
 {
     protected override bool AlwaysPrintGeneratedSources => false;
 
@@ -110,7 +122,9 @@ public class PrecompiledQueryTests(PrecompiledQueryTests.Setup setup, ITestOutpu
 }
 
 public class PrecompiledSqlPregenerationQueryTests(
-    PrecompiledSqlPregenerationQueryTests.Setup setup, ITestOutputHelper output)
+    PrecompiledSqlPregenerationQueryTests.Setup setup,
+    ITestOutputHelper output
+)
     : PrecompiledSqlPregenerationQueryRelationalTestBase(setup, output),
         IClassFixture<PrecompiledSqlPregenerationQueryTests.Setup>
 {

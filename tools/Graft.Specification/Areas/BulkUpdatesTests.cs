@@ -1,7 +1,6 @@
 namespace Graft.Specification;
 
-public class NonSharedModelBulkUpdatesTests(NonSharedFixture setup)
-    : NonSharedModelBulkUpdatesRelationalTestBase(setup)
+public class NonSharedModelBulkUpdatesTests(NonSharedFixture setup) : NonSharedModelBulkUpdatesRelationalTestBase(setup)
 {
     protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 }
@@ -69,8 +68,9 @@ public class TPCFiltersInheritanceBulkUpdatesSetup : TPCInheritanceBulkUpdatesFi
 }
 
 public class TPCFiltersInheritanceBulkUpdatesTests(
-    TPCFiltersInheritanceBulkUpdatesSetup setup, ITestOutputHelper output)
-    : TPCFiltersInheritanceBulkUpdatesTestBase<TPCFiltersInheritanceBulkUpdatesSetup>(setup, output)
+    TPCFiltersInheritanceBulkUpdatesSetup setup,
+    ITestOutputHelper output
+) : TPCFiltersInheritanceBulkUpdatesTestBase<TPCFiltersInheritanceBulkUpdatesSetup>(setup, output)
 {
     protected override void ClearLog() => Fixture.TestSqlLoggerFactory.Clear();
 }
@@ -85,8 +85,9 @@ public class TPTFiltersInheritanceBulkUpdatesSetup : TPTInheritanceBulkUpdatesFi
 }
 
 public class TPTFiltersInheritanceBulkUpdatesTests(
-    TPTFiltersInheritanceBulkUpdatesSetup setup, ITestOutputHelper output)
-    : TPTFiltersInheritanceBulkUpdatesTestBase<TPTFiltersInheritanceBulkUpdatesSetup>(setup, output)
+    TPTFiltersInheritanceBulkUpdatesSetup setup,
+    ITestOutputHelper output
+) : TPTFiltersInheritanceBulkUpdatesTestBase<TPTFiltersInheritanceBulkUpdatesSetup>(setup, output)
 {
     protected override void ClearLog() => Fixture.TestSqlLoggerFactory.Clear();
 }

@@ -29,33 +29,58 @@ public abstract class GraphUpdatesTests<TSetup>(TSetup setup) : GraphUpdatesTest
             base.OnModelCreating(modelBuilder, context);
 
             // SQLite can't generate part of a composite key, which owned collections use by default.
-            modelBuilder.Entity<OwnerRoot>().OwnsMany(root => root.OptionalChildren, child =>
-            {
-                child.HasKey("Id");
-                child.OwnsMany(owner => owner.Children).HasKey("Id");
-            });
-            modelBuilder.Entity<OwnerRoot>().OwnsMany(root => root.RequiredChildren, child =>
-            {
-                child.HasKey("Id");
-                child.OwnsMany(owner => owner.Children).HasKey("Id");
-            });
+            modelBuilder
+                .Entity<OwnerRoot>()
+                .OwnsMany(
+                    root => root.OptionalChildren,
+                    child =>
+                    {
+                        child.HasKey("Id");
+                        child.OwnsMany(owner => owner.Children).HasKey("Id");
+                    }
+                );
+            modelBuilder
+                .Entity<OwnerRoot>()
+                .OwnsMany(
+                    root => root.RequiredChildren,
+                    child =>
+                    {
+                        child.HasKey("Id");
+                        child.OwnsMany(owner => owner.Children).HasKey("Id");
+                    }
+                );
             modelBuilder.Entity<AccessState>().Property(state => state.AccessStateId).ValueGeneratedNever();
             modelBuilder.Entity<AccessState>().HasData(new AccessState { AccessStateId = 1 });
             modelBuilder.Entity<Cruiser>().Property(cruiser => cruiser.IdUserState).HasDefaultValue(1);
-            modelBuilder.Entity<Cruiser>().HasOne(cruiser => cruiser.UserState).WithMany(state => state.Users)
+            modelBuilder
+                .Entity<Cruiser>()
+                .HasOne(cruiser => cruiser.UserState)
+                .WithMany(state => state.Users)
                 .HasForeignKey(cruiser => cruiser.IdUserState);
-            modelBuilder.Entity<AccessStateWithSentinel>().Property(state => state.AccessStateWithSentinelId)
+            modelBuilder
+                .Entity<AccessStateWithSentinel>()
+                .Property(state => state.AccessStateWithSentinelId)
                 .ValueGeneratedNever();
-            modelBuilder.Entity<AccessStateWithSentinel>()
+            modelBuilder
+                .Entity<AccessStateWithSentinel>()
                 .HasData(new AccessStateWithSentinel { AccessStateWithSentinelId = 1 });
-            modelBuilder.Entity<CruiserWithSentinel>().Property(cruiser => cruiser.IdUserState)
-                .HasDefaultValue(1).HasSentinel(667);
-            modelBuilder.Entity<CruiserWithSentinel>().HasOne(cruiser => cruiser.UserState)
-                .WithMany(state => state.Users).HasForeignKey(cruiser => cruiser.IdUserState);
+            modelBuilder
+                .Entity<CruiserWithSentinel>()
+                .Property(cruiser => cruiser.IdUserState)
+                .HasDefaultValue(1)
+                .HasSentinel(667);
+            modelBuilder
+                .Entity<CruiserWithSentinel>()
+                .HasOne(cruiser => cruiser.UserState)
+                .WithMany(state => state.Users)
+                .HasForeignKey(cruiser => cruiser.IdUserState);
             modelBuilder.Entity<SomethingOfCategoryA>().Property<int>("CategoryId").HasDefaultValue(1);
             modelBuilder.Entity<SomethingOfCategoryB>().Property(thing => thing.CategoryId).HasDefaultValue(2);
-            modelBuilder.Entity<CompositeKeyWith<int>>().Property(key => key.PrimaryGroup)
-                .HasDefaultValue(1).HasSentinel(1);
+            modelBuilder
+                .Entity<CompositeKeyWith<int>>()
+                .Property(key => key.PrimaryGroup)
+                .HasDefaultValue(1)
+                .HasSentinel(1);
             modelBuilder.Entity<CompositeKeyWith<bool>>().Property(key => key.PrimaryGroup).HasDefaultValue(true);
             modelBuilder.Entity<CompositeKeyWith<bool?>>().Property(key => key.PrimaryGroup).HasDefaultValue(true);
         }

@@ -11,8 +11,9 @@ public class InterceptionSetup : InterceptionTestBase.InterceptionFixtureBase
     protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 
     protected override IServiceCollection InjectInterceptors(
-        IServiceCollection serviceCollection, IEnumerable<IInterceptor> injectedInterceptors) =>
-        base.InjectInterceptors(serviceCollection.AddProvider(), injectedInterceptors);
+        IServiceCollection serviceCollection,
+        IEnumerable<IInterceptor> injectedInterceptors
+    ) => base.InjectInterceptors(serviceCollection.AddProvider(), injectedInterceptors);
 }
 
 public class DiagnosedInterceptionSetup : InterceptionSetup
@@ -21,22 +22,28 @@ public class DiagnosedInterceptionSetup : InterceptionSetup
 }
 
 public class CommandInterceptionTests(InterceptionSetup setup)
-    : CommandInterceptionTestBase(setup), IClassFixture<InterceptionSetup>;
+    : CommandInterceptionTestBase(setup),
+        IClassFixture<InterceptionSetup>;
 
 public class CommandInterceptionDiagnosedTests(DiagnosedInterceptionSetup setup)
-    : CommandInterceptionTestBase(setup), IClassFixture<DiagnosedInterceptionSetup>;
+    : CommandInterceptionTestBase(setup),
+        IClassFixture<DiagnosedInterceptionSetup>;
 
 public class QueryExpressionInterceptionTests(InterceptionSetup setup)
-    : QueryExpressionInterceptionTestBase(setup), IClassFixture<InterceptionSetup>;
+    : QueryExpressionInterceptionTestBase(setup),
+        IClassFixture<InterceptionSetup>;
 
 public class QueryExpressionInterceptionDiagnosedTests(DiagnosedInterceptionSetup setup)
-    : QueryExpressionInterceptionTestBase(setup), IClassFixture<DiagnosedInterceptionSetup>;
+    : QueryExpressionInterceptionTestBase(setup),
+        IClassFixture<DiagnosedInterceptionSetup>;
 
 public class SaveChangesInterceptionTests(InterceptionSetup setup)
-    : SaveChangesInterceptionTestBase(setup), IClassFixture<InterceptionSetup>;
+    : SaveChangesInterceptionTestBase(setup),
+        IClassFixture<InterceptionSetup>;
 
 public class SaveChangesInterceptionDiagnosedTests(DiagnosedInterceptionSetup setup)
-    : SaveChangesInterceptionTestBase(setup), IClassFixture<DiagnosedInterceptionSetup>;
+    : SaveChangesInterceptionTestBase(setup),
+        IClassFixture<DiagnosedInterceptionSetup>;
 
 public abstract class TransactionInterceptionTestsBase(InterceptionSetup setup) : TransactionInterceptionTestBase(setup)
 {
@@ -47,10 +54,12 @@ public abstract class TransactionInterceptionTestsBase(InterceptionSetup setup) 
 }
 
 public class TransactionInterceptionTests(InterceptionSetup setup)
-    : TransactionInterceptionTestsBase(setup), IClassFixture<InterceptionSetup>;
+    : TransactionInterceptionTestsBase(setup),
+        IClassFixture<InterceptionSetup>;
 
 public class TransactionInterceptionDiagnosedTests(DiagnosedInterceptionSetup setup)
-    : TransactionInterceptionTestsBase(setup), IClassFixture<DiagnosedInterceptionSetup>;
+    : TransactionInterceptionTestsBase(setup),
+        IClassFixture<DiagnosedInterceptionSetup>;
 
 public abstract class ConnectionInterceptionTestsBase(InterceptionSetup setup) : ConnectionInterceptionTestBase(setup)
 {
@@ -62,10 +71,12 @@ public abstract class ConnectionInterceptionTestsBase(InterceptionSetup setup) :
 }
 
 public class ConnectionInterceptionTests(InterceptionSetup setup)
-    : ConnectionInterceptionTestsBase(setup), IClassFixture<InterceptionSetup>;
+    : ConnectionInterceptionTestsBase(setup),
+        IClassFixture<InterceptionSetup>;
 
 public class ConnectionInterceptionDiagnosedTests(DiagnosedInterceptionSetup setup)
-    : ConnectionInterceptionTestsBase(setup), IClassFixture<DiagnosedInterceptionSetup>;
+    : ConnectionInterceptionTestsBase(setup),
+        IClassFixture<DiagnosedInterceptionSetup>;
 
 public class MaterializationInterceptionTests(NonSharedFixture setup)
     : MaterializationInterceptionTestBase<MaterializationInterceptionTests.LibraryStore>(setup)

@@ -13,7 +13,9 @@ public class JsonSetup : JsonQueryRelationalFixture
     {
         string[] nested =
         [
-            .. typeof(JsonOwnedAllTypes).GetProperties().Select(property => property.Name)
+            .. typeof(JsonOwnedAllTypes)
+                .GetProperties()
+                .Select(property => property.Name)
                 .Where(name => name.EndsWith("CollectionCollection", StringComparison.Ordinal)),
         ];
         modelBuilder.Entity<JsonEntityAllTypes>(entity =>

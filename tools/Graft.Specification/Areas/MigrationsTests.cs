@@ -50,24 +50,16 @@ public class MigrationsInfrastructureTests(MigrationsInfrastructureTests.Setup s
     private const string OldModels = "There is no model that this provider has made with an old release.";
 
     [ConditionalFact(Skip = OldModels)]
-    public override void Can_diff_against_2_2_model()
-    {
-    }
+    public override void Can_diff_against_2_2_model() { }
 
     [ConditionalFact(Skip = OldModels)]
-    public override void Can_diff_against_3_0_ASP_NET_Identity_model()
-    {
-    }
+    public override void Can_diff_against_3_0_ASP_NET_Identity_model() { }
 
     [ConditionalFact(Skip = OldModels)]
-    public override void Can_diff_against_2_2_ASP_NET_Identity_model()
-    {
-    }
+    public override void Can_diff_against_2_2_ASP_NET_Identity_model() { }
 
     [ConditionalFact(Skip = OldModels)]
-    public override void Can_diff_against_2_1_ASP_NET_Identity_model()
-    {
-    }
+    public override void Can_diff_against_2_1_ASP_NET_Identity_model() { }
 
     protected override async Task ExecuteSqlAsync(string value)
     {
@@ -90,7 +82,10 @@ public class MigrationsSqlGeneratorTests() : MigrationsSqlGeneratorTestBase(Help
     protected override string GetGeometryCollectionStoreType() => "GEOMETRYCOLLECTION";
 
     protected override void Generate(
-        Action<ModelBuilder> buildAction, MigrationOperation[] operation, MigrationsSqlGenerationOptions options)
+        Action<ModelBuilder> buildAction,
+        MigrationOperation[] operation,
+        MigrationsSqlGenerationOptions options
+    )
     {
         base.Generate(buildAction, operation, options);
         using var microsofts = new DbContext(new DbContextOptionsBuilder().UseSqlite("Data Source=:memory:").Options);
@@ -102,8 +97,9 @@ public class MigrationsSqlGeneratorTests() : MigrationsSqlGeneratorTestBase(Help
             model = builder.FinalizeModel(designTime: true, skipValidation: true);
         }
 
-        IReadOnlyList<MigrationCommand> commands =
-            microsofts.GetService<IMigrationsSqlGenerator>().Generate(operation, model, options);
+        IReadOnlyList<MigrationCommand> commands = microsofts
+            .GetService<IMigrationsSqlGenerator>()
+            .Generate(operation, model, options);
         Assert.Equal(string.Join($"GO{EOL}{EOL}", commands.Select(static each => each.CommandText)), Sql);
     }
 }

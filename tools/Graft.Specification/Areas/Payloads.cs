@@ -8,15 +8,21 @@ internal static class Payloads
     internal static void SetDefaults(ModelBuilder model)
     {
         model.Entity<JoinOneSelfPayload>().Property(join => join.Payload).HasDefaultValueSql("CURRENT_TIMESTAMP");
-        model.Entity<UnidirectionalJoinOneSelfPayload>().Property(join => join.Payload)
+        model
+            .Entity<UnidirectionalJoinOneSelfPayload>()
+            .Property(join => join.Payload)
             .HasDefaultValueSql("CURRENT_TIMESTAMP");
         model.Entity<JoinOneToThreePayloadFull>().Property(join => join.Payload).HasDefaultValue("Generated");
-        model.Entity<UnidirectionalJoinOneToThreePayloadFull>().Property(join => join.Payload)
+        model
+            .Entity<UnidirectionalJoinOneToThreePayloadFull>()
+            .Property(join => join.Payload)
             .HasDefaultValue("Generated");
         foreach (string prefix in (string[])["", "Unidirectional"])
         {
-            model.SharedTypeEntity<Dictionary<string, object>>($"{prefix}JoinOneToThreePayloadFullShared")
-                .IndexerProperty<string>("Payload").HasDefaultValue("Generated");
+            model
+                .SharedTypeEntity<Dictionary<string, object>>($"{prefix}JoinOneToThreePayloadFullShared")
+                .IndexerProperty<string>("Payload")
+                .HasDefaultValue("Generated");
         }
     }
 }

@@ -186,8 +186,7 @@ public class OwnedEntityQueryTests(NonSharedFixture setup) : OwnedEntityQueryRel
     protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 }
 
-public class OwnedQueryTests(OwnedQueryTests.Setup setup)
-    : OwnedQueryRelationalTestBase<OwnedQueryTests.Setup>(setup)
+public class OwnedQueryTests(OwnedQueryTests.Setup setup) : OwnedQueryRelationalTestBase<OwnedQueryTests.Setup>(setup)
 {
     public class Setup : RelationalOwnedQueryFixture
     {

@@ -71,18 +71,27 @@ public abstract class FindTests(FindTests.Setup setup) : FindTestBase<FindTests.
             // SQLite can't generate part of a composite key, which owned collections use by default.
             modelBuilder.Entity<IntKey>(entity =>
             {
-                entity.OwnsOne(key => key.OwnedReference, one =>
-                {
-                    one.OwnsOne(owned => owned.NestedOwned);
-                    one.OwnsMany(owned => owned.NestedOwnedCollection).ToTable("Nested").HasKey(owned => owned.Prop);
-                });
-                entity.OwnsMany(key => key.OwnedCollection, many =>
-                {
-                    many.ToTable("Owned").HasKey(owned => owned.Prop);
-                    many.OwnsOne(owned => owned.NestedOwned);
-                    many.OwnsMany(owned => owned.NestedOwnedCollection).ToTable("OwnedNested")
-                        .HasKey(owned => owned.Prop);
-                });
+                entity.OwnsOne(
+                    key => key.OwnedReference,
+                    one =>
+                    {
+                        one.OwnsOne(owned => owned.NestedOwned);
+                        one.OwnsMany(owned => owned.NestedOwnedCollection)
+                            .ToTable("Nested")
+                            .HasKey(owned => owned.Prop);
+                    }
+                );
+                entity.OwnsMany(
+                    key => key.OwnedCollection,
+                    many =>
+                    {
+                        many.ToTable("Owned").HasKey(owned => owned.Prop);
+                        many.OwnsOne(owned => owned.NestedOwned);
+                        many.OwnsMany(owned => owned.NestedOwnedCollection)
+                            .ToTable("OwnedNested")
+                            .HasKey(owned => owned.Prop);
+                    }
+                );
             });
         }
     }
@@ -95,7 +104,8 @@ public class MonsterFixupTests(MonsterFixupTests.Setup setup) : MonsterFixupTest
         protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 
         protected override void OnModelCreating<TMessage, TProduct, TPhoto, TReview, TComputer, TDimensions>(
-            ModelBuilder builder)
+            ModelBuilder builder
+        )
         {
             base.OnModelCreating<TMessage, TProduct, TPhoto, TReview, TComputer, TDimensions>(builder);
             builder.Entity<TMessage>().HasKey(message => message.MessageId);
@@ -125,17 +135,21 @@ public class TransactionTests(TransactionTests.Setup setup) : TransactionTestBas
 
     protected override bool DirtyReadsOccur => false;
 
-    protected override DbContext CreateContextWithConnectionString() => new(
-        Fixture.AddOptions(Store.Configure(new DbContextOptionsBuilder().UseProvider(TestStore.ConnectionString)))
-            .UseInternalServiceProvider(Fixture.ServiceProvider).Options);
+    protected override DbContext CreateContextWithConnectionString() =>
+        new(
+            Fixture
+                .AddOptions(Store.Configure(new DbContextOptionsBuilder().UseProvider(TestStore.ConnectionString)))
+                .UseInternalServiceProvider(Fixture.ServiceProvider)
+                .Options
+        );
 
     public class Setup : TransactionFixtureBase
     {
         protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 
         public override DbContextOptionsBuilder AddOptions(DbContextOptionsBuilder builder) =>
-            base.AddOptions(builder).ConfigureWarnings(
-                warnings => warnings.Log(RelationalEventId.AmbientTransactionWarning));
+            base.AddOptions(builder)
+                .ConfigureWarnings(warnings => warnings.Log(RelationalEventId.AmbientTransactionWarning));
 
         public override async Task ReseedAsync()
         {
@@ -150,9 +164,7 @@ public class TransactionTests(TransactionTests.Setup setup) : TransactionTestBas
 public class UpdatesTests(UpdatesTests.Setup setup) : UpdatesRelationalTestBase<UpdatesTests.Setup>(setup)
 {
     [ConditionalFact(Skip = "SQLite has no limit for the length of names.")]
-    public override void Identifiers_are_generated_correctly()
-    {
-    }
+    public override void Identifiers_are_generated_correctly() { }
 
     public class Setup : UpdatesRelationalFixture
     {

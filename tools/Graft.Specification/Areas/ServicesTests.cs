@@ -24,7 +24,8 @@ public class LoggingTests : LoggingRelationalTestBase<GraftDbContextOptionsBuild
 
     protected override DbContextOptionsBuilder CreateOptionsBuilder(
         IServiceCollection services,
-        Action<RelationalDbContextOptionsBuilder<GraftDbContextOptionsBuilder, GraftOptionsExtension>> action) =>
+        Action<RelationalDbContextOptionsBuilder<GraftDbContextOptionsBuilder, GraftOptionsExtension>> action
+    ) =>
         new DbContextOptionsBuilder()
             .UseInternalServiceProvider(services.AddEntityFrameworkGraft().BuildServiceProvider(validateScopes: true))
             .UseGraft("Host=127.0.0.1:1", action);
@@ -36,8 +37,7 @@ public class ModelBuilding101Tests : ModelBuilding101RelationalTestBase
         optionsBuilder.UseProvider();
 }
 
-public class ServiceCollectionExtensionsTests()
-    : RelationalServiceCollectionExtensionsTestBase(Helpers.Instance);
+public class ServiceCollectionExtensionsTests() : RelationalServiceCollectionExtensionsTestBase(Helpers.Instance);
 
 public class ApiConsistencyTests(ApiConsistencyTests.Setup setup)
     : ApiConsistencyTestBase<ApiConsistencyTests.Setup>(setup)
@@ -50,7 +50,8 @@ public class ApiConsistencyTests(ApiConsistencyTests.Setup setup)
     {
         public override HashSet<Type> FluentApiTypes { get; } =
         [
-            typeof(GraftDbContextOptionsBuilder), typeof(GraftDbContextOptionsBuilderExtensions),
+            typeof(GraftDbContextOptionsBuilder),
+            typeof(GraftDbContextOptionsBuilderExtensions),
             typeof(GraftServiceCollectionExtensions),
         ];
     }
@@ -70,21 +71,25 @@ public class SeedingTests : SeedingTestBase
 }
 
 public class TwoDatabasesTests(TwoDatabasesTests.Setup setup)
-    : TwoDatabasesTestBase(setup), IClassFixture<TwoDatabasesTests.Setup>
+    : TwoDatabasesTestBase(setup),
+        IClassFixture<TwoDatabasesTests.Setup>
 {
     protected override string DummyConnectionString => Provider.IsMicrosofts ? "Data Source=Dummy" : "Host=127.0.0.1:1";
 
     protected override DbContextOptionsBuilder CreateTestOptions(
         DbContextOptionsBuilder optionsBuilder,
         bool withConnectionString = false,
-        bool withNullConnectionString = false) =>
-        !withConnectionString ? optionsBuilder.UseProvider()
-        : optionsBuilder.UseProvider(withNullConnectionString ? null : DummyConnectionString);
+        bool withNullConnectionString = false
+    ) =>
+        !withConnectionString
+            ? optionsBuilder.UseProvider()
+            : optionsBuilder.UseProvider(withNullConnectionString ? null : DummyConnectionString);
 
     protected override TwoDatabasesWithDataContext CreateBackingContext(string databaseName)
     {
-        TwoDatabasesWithDataContext context =
-            new(((Setup)Fixture).CreateOptions(new Store(databaseName, shared: false)));
+        TwoDatabasesWithDataContext context = new(
+            ((Setup)Fixture).CreateOptions(new Store(databaseName, shared: false))
+        );
 
         // A database reused from another test still has tables, in which case this test wouldn't create its own.
         context.Database.EnsureDeleted();

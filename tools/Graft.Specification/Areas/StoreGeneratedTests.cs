@@ -13,17 +13,25 @@ public class StoreGeneratedTests(StoreGeneratedTests.Setup setup)
         protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 
         public override DbContextOptionsBuilder AddOptions(DbContextOptionsBuilder builder) =>
-            builder.EnableSensitiveDataLogging().ConfigureWarnings(warnings => warnings.Default(WarningBehavior.Throw)
-                .Ignore(CoreEventId.SensitiveDataLoggingEnabledWarning)
-                .Ignore(RelationalEventId.BoolWithDefaultWarning));
+            builder
+                .EnableSensitiveDataLogging()
+                .ConfigureWarnings(warnings =>
+                    warnings
+                        .Default(WarningBehavior.Throw)
+                        .Ignore(CoreEventId.SensitiveDataLoggingEnabledWarning)
+                        .Ignore(RelationalEventId.BoolWithDefaultWarning)
+                );
 
         // The tests expect these values.
         protected override void OnModelCreating(ModelBuilder modelBuilder, DbContext context)
         {
             (string Name, string Value)[] gumball =
             [
-                ("Identity", "Banana Joe"), ("IdentityReadOnlyBeforeSave", "Doughnut Sheriff"),
-                ("IdentityReadOnlyAfterSave", "Anton"), ("Computed", "Alan"), ("ComputedReadOnlyBeforeSave", "Carmen"),
+                ("Identity", "Banana Joe"),
+                ("IdentityReadOnlyBeforeSave", "Doughnut Sheriff"),
+                ("IdentityReadOnlyAfterSave", "Anton"),
+                ("Computed", "Alan"),
+                ("ComputedReadOnlyBeforeSave", "Carmen"),
                 ("ComputedReadOnlyAfterSave", "Tina Rex"),
             ];
             foreach ((string name, string value) in gumball)
@@ -38,9 +46,16 @@ public class StoreGeneratedTests(StoreGeneratedTests.Setup setup)
             }
 
             (string End, object Value)[] others =
-                [("TrueDefault", true), ("FalseDefault", false), ("NonZeroDefault", -1), ("ZeroDefault", 0)];
-            foreach (Type type in (Type[])
-                [typeof(WithNoBackingFields), typeof(WithNullableBackingFields), typeof(WithObjectBackingFields)])
+            [
+                ("TrueDefault", true),
+                ("FalseDefault", false),
+                ("NonZeroDefault", -1),
+                ("ZeroDefault", 0),
+            ];
+            foreach (
+                Type type in (Type[])
+                    [typeof(WithNoBackingFields), typeof(WithNullableBackingFields), typeof(WithObjectBackingFields)]
+            )
             {
                 foreach (string name in NamesOf(type).Where(static name => name.EndsWith("Default", default)))
                 {

@@ -60,8 +60,7 @@ public class EntitySplittingTests(NonSharedFixture setup, ITestOutputHelper outp
     protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 }
 
-public class FieldMappingTests(FieldMappingTests.Setup setup)
-    : FieldMappingTestBase<FieldMappingTests.Setup>(setup)
+public class FieldMappingTests(FieldMappingTests.Setup setup) : FieldMappingTestBase<FieldMappingTests.Setup>(setup)
 {
     protected override void UseTransaction(DatabaseFacade facade, IDbContextTransaction transaction) =>
         facade.UseTransaction(transaction.GetDbTransaction());
@@ -130,12 +129,18 @@ public class ManyToManyFieldsLoadTests(ManyToManyFieldsLoadTests.Setup setup)
         protected override void OnModelCreating(ModelBuilder modelBuilder, DbContext context)
         {
             base.OnModelCreating(modelBuilder, context);
-            modelBuilder.Entity<Fields.JoinOneSelfPayload>().Property(join => join.Payload)
+            modelBuilder
+                .Entity<Fields.JoinOneSelfPayload>()
+                .Property(join => join.Payload)
                 .HasDefaultValueSql("CURRENT_TIMESTAMP");
-            modelBuilder.Entity<Fields.JoinOneToThreePayloadFull>().Property(join => join.Payload)
+            modelBuilder
+                .Entity<Fields.JoinOneToThreePayloadFull>()
+                .Property(join => join.Payload)
                 .HasDefaultValue("Generated");
-            modelBuilder.SharedTypeEntity<Dictionary<string, object>>("JoinOneToThreePayloadFullShared")
-                .IndexerProperty<string>("Payload").HasDefaultValue("Generated");
+            modelBuilder
+                .SharedTypeEntity<Dictionary<string, object>>("JoinOneToThreePayloadFullShared")
+                .IndexerProperty<string>("Payload")
+                .HasDefaultValue("Generated");
         }
     }
 }

@@ -10,14 +10,11 @@ public class BasicTypesQuerySetup : BasicTypesQueryFixtureBase, ITestSqlLoggerFa
 public class ByteArrayTranslationsTests(BasicTypesQuerySetup setup)
     : ByteArrayTranslationsTestBase<BasicTypesQuerySetup>(setup);
 
-public class EnumTranslationsTests(BasicTypesQuerySetup setup)
-    : EnumTranslationsTestBase<BasicTypesQuerySetup>(setup);
+public class EnumTranslationsTests(BasicTypesQuerySetup setup) : EnumTranslationsTestBase<BasicTypesQuerySetup>(setup);
 
-public class GuidTranslationsTests(BasicTypesQuerySetup setup)
-    : GuidTranslationsTestBase<BasicTypesQuerySetup>(setup);
+public class GuidTranslationsTests(BasicTypesQuerySetup setup) : GuidTranslationsTestBase<BasicTypesQuerySetup>(setup);
 
-public class MathTranslationsTests(BasicTypesQuerySetup setup)
-    : MathTranslationsTestBase<BasicTypesQuerySetup>(setup);
+public class MathTranslationsTests(BasicTypesQuerySetup setup) : MathTranslationsTestBase<BasicTypesQuerySetup>(setup);
 
 public class MiscellaneousTranslationsTests(BasicTypesQuerySetup setup)
     : MiscellaneousTranslationsRelationalTestBase<BasicTypesQuerySetup>(setup);

@@ -75,7 +75,9 @@ public class DateTimeOffsetTypeTests(DateTimeOffsetTypeTests.Setup setup)
 {
     public class Setup()
         : TypeSetup<DateTimeOffset>(
-            new(2024, 2, 29, 13, 14, 15, TimeSpan.FromHours(2)), new(1999, 12, 31, 0, 0, 0, TimeSpan.Zero));
+            new(2024, 2, 29, 13, 14, 15, TimeSpan.FromHours(2)),
+            new(1999, 12, 31, 0, 0, 0, TimeSpan.Zero)
+        );
 }
 
 public class DateOnlyTypeTests(DateOnlyTypeTests.Setup setup)

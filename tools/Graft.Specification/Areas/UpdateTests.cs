@@ -27,5 +27,6 @@ public class StoreValueGenerationTests(StoreValueGenerationSetup setup)
         EntityState firstOperationType,
         EntityState? secondOperationType,
         GeneratedValues generatedValues,
-        bool withSameEntityType) => false;
+        bool withSameEntityType
+    ) => false;
 }

@@ -20,9 +20,9 @@ internal sealed class PrecompiledHelpers : PrecompiledQueryTestHelpers
     internal static readonly PrecompiledHelpers Instance = new();
 
     protected override IEnumerable<MetadataReference> BuildProviderMetadataReferences() =>
-    [
-        MetadataReference.CreateFromFile(Provider.Assembly.Location),
-        MetadataReference.CreateFromFile(typeof(SqliteLoggingDefinitions).Assembly.Location),
-        MetadataReference.CreateFromFile(typeof(Helpers).Assembly.Location),
-    ];
+        [
+            MetadataReference.CreateFromFile(Provider.Assembly.Location),
+            MetadataReference.CreateFromFile(typeof(SqliteLoggingDefinitions).Assembly.Location),
+            MetadataReference.CreateFromFile(typeof(Helpers).Assembly.Location),
+        ];
 }

@@ -47,18 +47,26 @@ internal static class Provider
 
     /// <summary>Changes the relational options, which both providers share.</summary>
     internal static DbContextOptionsBuilder Set(
-        this DbContextOptionsBuilder options, Func<RelationalOptionsExtension, RelationalOptionsExtension> change)
+        this DbContextOptionsBuilder options,
+        Func<RelationalOptionsExtension, RelationalOptionsExtension> change
+    )
     {
         var infrastructure = (IDbContextOptionsBuilderInfrastructure)options;
         if (IsMicrosofts)
         {
-            infrastructure.AddOrUpdateExtension((SqliteOptionsExtension)change(
-                options.Options.FindExtension<SqliteOptionsExtension>() ?? new SqliteOptionsExtension()));
+            infrastructure.AddOrUpdateExtension(
+                (SqliteOptionsExtension)change(
+                    options.Options.FindExtension<SqliteOptionsExtension>() ?? new SqliteOptionsExtension()
+                )
+            );
         }
         else
         {
-            infrastructure.AddOrUpdateExtension((GraftOptionsExtension)change(
-                options.Options.FindExtension<GraftOptionsExtension>() ?? new GraftOptionsExtension()));
+            infrastructure.AddOrUpdateExtension(
+                (GraftOptionsExtension)change(
+                    options.Options.FindExtension<GraftOptionsExtension>() ?? new GraftOptionsExtension()
+                )
+            );
         }
 
         return options;

@@ -12,11 +12,14 @@ internal sealed class Store(string name, bool shared)
         Configure(UseConnectionString ? builder.UseProvider(ConnectionString) : builder.UseProvider(Connection));
 
     /// <summary>Applies the options that all contexts with shared services must have in common.</summary>
-    internal static DbContextOptionsBuilder Configure(DbContextOptionsBuilder builder) => builder
-        .Set(static options => options.WithCommandTimeout(30)
-            .WithUseQuerySplittingBehavior(QuerySplittingBehavior.SingleQuery))
-        .ConfigureWarnings(static warnings => warnings.Ignore(
-            SqliteEventId.CompositeKeyWithValueGeneration, SqliteEventId.SchemaConfiguredWarning));
+    internal static DbContextOptionsBuilder Configure(DbContextOptionsBuilder builder) =>
+        builder
+            .Set(static options =>
+                options.WithCommandTimeout(30).WithUseQuerySplittingBehavior(QuerySplittingBehavior.SingleQuery)
+            )
+            .ConfigureWarnings(static warnings =>
+                warnings.Ignore(SqliteEventId.CompositeKeyWithValueGeneration, SqliteEventId.SchemaConfiguredWarning)
+            );
 
     public override async Task CleanAsync(DbContext context)
     {
@@ -34,7 +37,10 @@ internal sealed class Store(string name, bool shared)
     }
 
     protected override async Task InitializeAsync(
-        Func<DbContext> createContext, Func<DbContext, Task> seed, Func<DbContext, Task> clean)
+        Func<DbContext> createContext,
+        Func<DbContext, Task> seed,
+        Func<DbContext, Task> clean
+    )
     {
         await using DbContext context = createContext();
         await CleanAsync(context);

@@ -16,15 +16,17 @@ internal static class AnswerText
     internal static string Of(IReadOnlyList<SqlResult> results, bool hasRowIds = true) =>
         string.Join('\n', results.Select(result => Of(result, hasRowIds)));
 
-    private static string Of(SqlResult result, bool hasRowIds) => result switch
-    {
-        SqlRows rows => OfRows(rows, hasRowIds),
-        SqlChange change => string.Create(
-            CultureInfo.InvariantCulture, $"{change.Item}: {change.RowsAffected} "
-                + $"changed{LastRowId(change.LastRowId, hasRowIds)}"),
-        SqlFailure failure => $"{failure.Item}: error {failure.Code}: {failure.Message}",
-        _ => throw new InvalidOperationException($"A result of a kind that isn't known: {result}."),
-    };
+    private static string Of(SqlResult result, bool hasRowIds) =>
+        result switch
+        {
+            SqlRows rows => OfRows(rows, hasRowIds),
+            SqlChange change => string.Create(
+                CultureInfo.InvariantCulture,
+                $"{change.Item}: {change.RowsAffected} " + $"changed{LastRowId(change.LastRowId, hasRowIds)}"
+            ),
+            SqlFailure failure => $"{failure.Item}: error {failure.Code}: {failure.Message}",
+            _ => throw new InvalidOperationException($"A result of a kind that isn't known: {result}."),
+        };
 
     private static string LastRowId(long rowId, bool counts) =>
         counts ? string.Create(CultureInfo.InvariantCulture, $", last rowid {rowId}") : "";
@@ -33,10 +35,14 @@ internal static class AnswerText
     {
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"{rows.Item}: {rows.Count} rows of ");
-        text.AppendJoin(", ", rows.Columns.Select(static column => $"{column.Name} {column.DeclaredType} "
-            + $"{column.Table}"));
-        text.Append(CultureInfo.InvariantCulture, $", {rows.RowsAffected} "
-            + $"changed{LastRowId(rows.LastRowId, hasRowIds)}");
+        text.AppendJoin(
+            ", ",
+            rows.Columns.Select(static column => $"{column.Name} {column.DeclaredType} " + $"{column.Table}")
+        );
+        text.Append(
+            CultureInfo.InvariantCulture,
+            $", {rows.RowsAffected} " + $"changed{LastRowId(rows.LastRowId, hasRowIds)}"
+        );
         for (int row = 0; row < rows.Count; row++)
         {
             text.Append("\n  ").AppendJoin(" | ", rows[row].ToArray().Select(OfValue));
@@ -50,8 +56,10 @@ internal static class AnswerText
         if (value.Kind is not (SqlValueKind.Text or SqlValueKind.Blob))
         {
             return value.Kind == SqlValueKind.Real
-                ? string.Create(CultureInfo.InvariantCulture, $"{value} "
-                + $"({BitConverter.DoubleToInt64Bits(value.Real):x})")
+                ? string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{value} " + $"({BitConverter.DoubleToInt64Bits(value.Real):x})"
+                )
                 : value.ToString();
         }
 
@@ -60,6 +68,7 @@ internal static class AnswerText
         string text = value.ToString();
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{(text.Length > ShownMax ? text[..ShownMax] + "…" : text)} ({bytes.Length}, {Crc32C.Of(bytes):x})");
+            $"{(text.Length > ShownMax ? text[..ShownMax] + "…" : text)} ({bytes.Length}, {Crc32C.Of(bytes):x})"
+        );
     }
 }

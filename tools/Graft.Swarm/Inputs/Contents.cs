@@ -31,7 +31,8 @@ internal static class Contents
     internal static string? Difference(
         Func<string, IReadOnlyList<SqlResult>> one,
         Func<string, IReadOnlyList<SqlResult>> other,
-        bool hasOwnPieces = false)
+        bool hasOwnPieces = false
+    )
     {
         bool hasStatistics = false;
         foreach (string question in QuestionsOf(one(Tables)))
@@ -67,14 +68,14 @@ internal static class Contents
     }
 
     private static IEnumerable<string> QuestionsOf(IReadOnlyList<SqlResult> tables) =>
-    [
-        "PRAGMA user_version",
-        "PRAGMA application_id",
-        Schema,
-        .. tables is [SqlRows names]
-            ? Enumerable.Range(0, names.Count).Select(row => QuestionOf(names[row][0].Text))
-            : [],
-    ];
+        [
+            "PRAGMA user_version",
+            "PRAGMA application_id",
+            Schema,
+            .. tables is [SqlRows names]
+                ? Enumerable.Range(0, names.Count).Select(row => QuestionOf(names[row][0].Text))
+                : [],
+        ];
 
     private static string QuestionOf(string table) =>
         table == "sqlite_stat1" ? Statistics : $"SELECT * FROM {TableShape.Quoted(table)}";

@@ -9,9 +9,33 @@ internal sealed class ExpressionDraws(SeededRandom random, ValueDraws values)
 {
     private static readonly string[] Binary =
     [
-        "+", "-", "*", "/", "%", "||", "&", "|", "<<", ">>", "<", "<=", "=", "==", "<>", ">", "IS", "IS NOT", "AND",
-        "OR", "LIKE",
-        "NOT LIKE", "GLOB", "MATCH", "->", "->>", "IS NOT DISTINCT FROM",
+        "+",
+        "-",
+        "*",
+        "/",
+        "%",
+        "||",
+        "&",
+        "|",
+        "<<",
+        ">>",
+        "<",
+        "<=",
+        "=",
+        "==",
+        "<>",
+        ">",
+        "IS",
+        "IS NOT",
+        "AND",
+        "OR",
+        "LIKE",
+        "NOT LIKE",
+        "GLOB",
+        "MATCH",
+        "->",
+        "->>",
+        "IS NOT DISTINCT FROM",
     ];
 
     private static readonly string[] Types = ["TEXT", "INTEGER", "REAL", "BLOB", "NUMERIC", "ANY", ""];
@@ -54,14 +78,16 @@ internal sealed class ExpressionDraws(SeededRandom random, ValueDraws values)
         LibraryFunction function = PickFunction("aw");
         bool isWindow = function.Type == "w" && random.Chance(500);
         string arguments = Arguments(function, 1, columns);
-        string call = $"{NameOf(function)}({(random.Chance(100) ? "DISTINCT " : "")}{arguments}"
+        string call =
+            $"{NameOf(function)}({(random.Chance(100) ? "DISTINCT " : "")}{arguments}"
             + $"{(random.Chance(100) && arguments.Length > 0 ? $" ORDER BY {Draw(1, columns)}" : "")})";
         call += random.Chance(150) ? $" FILTER (WHERE {Draw(1, columns)})" : "";
         return isWindow ? $"{call} OVER ({Window(columns)})" : call;
     }
 
     private string Window(string[] columns) =>
-        (random.Chance(400) ? $"PARTITION BY {Draw(1, columns)} " : "") + $"ORDER BY {Draw(0, columns)}"
+        (random.Chance(400) ? $"PARTITION BY {Draw(1, columns)} " : "")
+        + $"ORDER BY {Draw(0, columns)}"
         + Pick(
             "",
             "",
@@ -69,7 +95,8 @@ internal sealed class ExpressionDraws(SeededRandom random, ValueDraws values)
             " ROWS UNBOUNDED PRECEDING EXCLUDE TIES",
             " RANGE BETWEEN 1 PRECEDING AND 1.5 FOLLOWING",
             " GROUPS BETWEEN 1 FOLLOWING AND 2 FOLLOWING EXCLUDE GROUP",
-            " ROWS BETWEEN -1 PRECEDING AND CURRENT ROW");
+            " ROWS BETWEEN -1 PRECEDING AND CURRENT ROW"
+        );
 
     private string Call(int depth, string[] columns)
     {
@@ -82,8 +109,10 @@ internal sealed class ExpressionDraws(SeededRandom random, ValueDraws values)
         while (true)
         {
             LibraryFunction function = LibraryFunctions.All[random.Next(0, LibraryFunctions.All.Length - 1)];
-            if (types.Contains(function.Type, StringComparison.Ordinal)
-                && (!LibraryFunctions.IsRefused(function) || random.Chance(30)))
+            if (
+                types.Contains(function.Type, StringComparison.Ordinal)
+                && (!LibraryFunctions.IsRefused(function) || random.Chance(30))
+            )
             {
                 return function;
             }
@@ -92,7 +121,8 @@ internal sealed class ExpressionDraws(SeededRandom random, ValueDraws values)
 
     private string Arguments(LibraryFunction function, int depth, string[] columns)
     {
-        int count = random.Chance(30) ? random.Next(0, 5)
+        int count =
+            random.Chance(30) ? random.Next(0, 5)
             : function.Arguments >= 0 ? function.Arguments
             : random.Chance(20) ? random.Next(8, 130)
             : random.Next(0, 5);
@@ -102,7 +132,8 @@ internal sealed class ExpressionDraws(SeededRandom random, ValueDraws values)
     }
 
     private static string NameOf(LibraryFunction function) =>
-        function.Name.All(static c => char.IsAsciiLetterOrDigit(c) || c == '_') ? function.Name
+        function.Name.All(static c => char.IsAsciiLetterOrDigit(c) || c == '_')
+            ? function.Name
             : $"\"{function.Name}\"";
 
     private string Pick(params ReadOnlySpan<string> choices) => choices[random.Next(0, choices.Length - 1)];

@@ -14,8 +14,14 @@ internal sealed class FileDraws(SeededRandom random, SchemaDraws schema, Stateme
 
     private static readonly string[] Pages =
     [
-        "", "", "PRAGMA page_size=512", "PRAGMA page_size=1024", "PRAGMA page_size=8192", "PRAGMA page_size=65536",
-        "PRAGMA auto_vacuum=FULL", "PRAGMA page_size=1024; PRAGMA auto_vacuum=INCREMENTAL",
+        "",
+        "",
+        "PRAGMA page_size=512",
+        "PRAGMA page_size=1024",
+        "PRAGMA page_size=8192",
+        "PRAGMA page_size=65536",
+        "PRAGMA auto_vacuum=FULL",
+        "PRAGMA page_size=1024; PRAGMA auto_vacuum=INCREMENTAL",
         "PRAGMA encoding='UTF-16le'",
     ];
 
@@ -67,8 +73,13 @@ internal sealed class FileDraws(SeededRandom random, SchemaDraws schema, Stateme
         var disk = new MemoryDisk();
         SqliteLibrary library = SqliteLibrary.Load(null);
         var clock = new StoppedClock();
-        using (var factory = new ConnectionFactory(
-            new Engine(library, foreignKeys: true, SqlRules.Newest), "/", new DiskVfs(library, disk, clock)))
+        using (
+            var factory = new ConnectionFactory(
+                new Engine(library, foreignKeys: true, SqlRules.Newest),
+                "/",
+                new DiskVfs(library, disk, clock)
+            )
+        )
         using (SqliteConnection made = factory.OpenSuccessor($"/{File}"))
         {
             factory.Writer.SetTime(clock.GetUtcNow());

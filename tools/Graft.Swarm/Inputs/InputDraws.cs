@@ -56,17 +56,20 @@ internal sealed class InputDraws
         return [.. steps];
     }
 
-    private InputStep Step() => _random.Next(0, 19) switch
-    {
-        <= 3 => new InputStep(InputKind.Read, [Request(_statements.Read)]),
-        4 => new InputStep(
-            InputKind.Transaction, [.. Enumerable.Range(0, _random.Next(1, 5)).Select(_ => Request(InTransaction))])
+    private InputStep Step() =>
+        _random.Next(0, 19) switch
         {
-            RollsBack = _random.Chance(150),
-        },
-        5 when _random.Chance(100) => Load(),
-        _ => new InputStep(InputKind.Write, [_random.Chance(150) ? Several() : Request(Any)]),
-    };
+            <= 3 => new InputStep(InputKind.Read, [Request(_statements.Read)]),
+            4 => new InputStep(
+                InputKind.Transaction,
+                [.. Enumerable.Range(0, _random.Next(1, 5)).Select(_ => Request(InTransaction))]
+            )
+            {
+                RollsBack = _random.Chance(150),
+            },
+            5 when _random.Chance(100) => Load(),
+            _ => new InputStep(InputKind.Write, [_random.Chance(150) ? Several() : Request(Any)]),
+        };
 
     private InputStep Load()
     {
@@ -86,7 +89,8 @@ internal sealed class InputDraws
     private string InTransaction()
     {
         string sql = WithoutTotal();
-        return !sql.Contains("), (", StringComparison.Ordinal) ? sql
+        return !sql.Contains("), (", StringComparison.Ordinal)
+            ? sql
             : sql.Replace("IS TRUE", "ISNULL", StringComparison.Ordinal)
                 .Replace("IS NOT FALSE", "NOTNULL", StringComparison.Ordinal);
     }

@@ -59,10 +59,13 @@ internal sealed class InputLayer : SeedLayer
     internal override void PrintSums(long seeds, double seconds)
     {
         Console.WriteLine(Columns.Wrap("refused:", _refusals.Select(static one => $"{one.Key} {one.Value}")));
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{_inputs} inputs, {60 * _inputs / seconds:0} a minute; {seconds:0.0} s; the slowest seed is "
-            + $"{_slowest.Seed}, with {_slowest.Time.TotalSeconds:0.0} s"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{_inputs} inputs, {60 * _inputs / seconds:0} a minute; {seconds:0.0} s; the slowest seed is "
+                    + $"{_slowest.Seed}, with {_slowest.Time.TotalSeconds:0.0} s"
+            )
+        );
     }
 
     internal override Dictionary<string, object> Summarize(ulong from, long seeds, double seconds, object failures) =>

@@ -47,8 +47,12 @@ internal sealed class InputMachine : IDisposable
         return [.. Enumerable.Range(0, batch.Count).Select(batch.AnswerAt)];
     }
 
-    internal void Commit(ulong number, bool replacesRows = false) => Finished.Call(_machine.CommitAsync(
-        new StateCommit(new EntryId(new Term(1), new LogIndex(number)), [], ReplacesRows: replacesRows)));
+    internal void Commit(ulong number, bool replacesRows = false) =>
+        Finished.Call(
+            _machine.CommitAsync(
+                new StateCommit(new EntryId(new Term(1), new LogIndex(number)), [], ReplacesRows: replacesRows)
+            )
+        );
 
     /// <summary>Simulates a crash without a commit, then reopens the state machine.</summary>
     internal void Restart()

@@ -36,7 +36,10 @@ internal sealed partial class InputStory : IDisposable
     /// <param name="digest">A digest of all results.</param>
     /// <returns>The index of the failing input and the failure message; null if the script passed.</returns>
     internal static (int At, string Message)? Run(
-        IReadOnlyList<InputStep> steps, Action<string>? refusals, out ulong digest)
+        IReadOnlyList<InputStep> steps,
+        Action<string>? refusals,
+        out ulong digest
+    )
     {
         using var story = new InputStory();
         int at = 0;
@@ -182,7 +185,9 @@ internal sealed partial class InputStory : IDisposable
     private bool MayLeaveGap(InputStep step)
     {
         string sql = string.Join(
-            ' ', step.Calls.SelectMany(static call => call.Statements).Select(static one => one.Sql));
+            ' ',
+            step.Calls.SelectMany(static call => call.Statements).Select(static one => one.Sql)
+        );
         if (!sql.Contains("), (", StringComparison.Ordinal))
         {
             return false;
@@ -227,7 +232,9 @@ internal sealed partial class InputStory : IDisposable
         Apply(step, command, answer =>
         {
             Expect(
-                answer.Refusal is null, $"a transaction beside no other can't be committed: {answer.Refusal?.Message}");
+                answer.Refusal is null,
+                $"a transaction beside no other can't be committed: {answer.Refusal?.Message}"
+            );
             ExpectAlike(step, answers, seed, hasRefused, isCommitted: true);
         });
     }
@@ -275,8 +282,12 @@ internal sealed partial class InputStory : IDisposable
 
             Expect(
                 given.Digest() == converted.Digest(),
-                "a database has other rows once it has pages of 4 KiB\n" + Contents.Difference(
-                    sql => given.Ask(RequestOf(sql), []), sql => converted.Ask(RequestOf(sql), [])));
+                "a database has other rows once it has pages of 4 KiB\n"
+                    + Contents.Difference(
+                        sql => given.Ask(RequestOf(sql), []),
+                        sql => converted.Ask(RequestOf(sql), [])
+                    )
+            );
         }
 
         byte[][] commands = [.. InputMachine.CommandsOf(file)];
@@ -310,8 +321,10 @@ internal sealed partial class InputStory : IDisposable
         foreach (SqlFailure failure in answer.Results.OfType<SqlFailure>().Append(answer.Refusal).OfType<SqlFailure>())
         {
             bool isKnown = KnownRefusals.Knows(failure);
-            Expect(isKnown || failure != answer.Refusal, $"a refusal that no page knows: {failure.Code}: "
-                + $"{failure.Message}");
+            Expect(
+                isKnown || failure != answer.Refusal,
+                $"a refusal that no page knows: {failure.Code}: " + $"{failure.Message}"
+            );
             hasRefused |= isKnown;
             if (isKnown)
             {
@@ -326,7 +339,11 @@ internal sealed partial class InputStory : IDisposable
     // SQLite doesn't define the last rowid after a write to a virtual table (docs/internals/sqlite.md, D10). A
     // statement that was rejected midway also leaves a last rowid that plain SQLite doesn't have.
     private void ExpectAlike(
-        SqlRequest request, IReadOnlyList<SqlResult> results, List<SqlResult> plain, bool hasRowIds)
+        SqlRequest request,
+        IReadOnlyList<SqlResult> results,
+        List<SqlResult> plain,
+        bool hasRowIds
+    )
     {
         hasRowIds = hasRowIds && !MentionsVirtual(request);
         string given = AnswerText.Of(results, hasRowIds);
@@ -372,8 +389,7 @@ internal sealed partial class InputStory : IDisposable
         UInt128 digest = _first.Digest();
         ExpectEqual(digest, _second.Digest(), "the second node", request => _second.Ask(request).Results);
         ExpectEqual(digest, _third.Digest(), "the third node", request => _third.Ask(request).Results);
-        ExpectEqual(
-            digest, _plain.Digest(), "plain SQLite", request => _plain.Ask(request, []), hasOwnPieces: true);
+        ExpectEqual(digest, _plain.Digest(), "plain SQLite", request => _plain.Ask(request, []), hasOwnPieces: true);
     }
 
     private void ExpectEqual(
@@ -381,11 +397,14 @@ internal sealed partial class InputStory : IDisposable
         UInt128 actual,
         string who,
         Func<SqlRequest, IReadOnlyList<SqlResult>> ask,
-        bool hasOwnPieces = false)
+        bool hasOwnPieces = false
+    )
     {
-        if (expected != actual
-            && Contents.Difference(
-                sql => _first.Ask(RequestOf(sql)).Results, sql => ask(RequestOf(sql)), hasOwnPieces) is { } difference)
+        if (
+            expected != actual
+            && Contents.Difference(sql => _first.Ask(RequestOf(sql)).Results, sql => ask(RequestOf(sql)), hasOwnPieces)
+                is { } difference
+        )
         {
             throw new InputFault($"{who} has other rows\n{difference}\n--- the last answer\n{_lastAnswer}");
         }
@@ -400,7 +419,8 @@ internal sealed partial class InputStory : IDisposable
             Expect(
                 answers[i].Span.SequenceEqual(_answers[i].Span),
                 $"{who} answers input {_batch[i].Number} otherwise\n--- the first node\n{Show(_answers[i])}\n--- "
-                    + $"{who}\n{Show(answers[i])}");
+                    + $"{who}\n{Show(answers[i])}"
+            );
         }
     }
 
@@ -414,27 +434,32 @@ internal sealed partial class InputStory : IDisposable
     {
         for (int i = 0; i < Math.Min(results.Count, plain.Count); i++)
         {
-            plain[i] = results[i] is SqlFailure { Message: not "not an error" } && plain[i] is SqlFailure
-                ? results[i] : plain[i];
+            plain[i] =
+                results[i] is SqlFailure { Message: not "not an error" } && plain[i] is SqlFailure
+                    ? results[i]
+                    : plain[i];
         }
     }
 
     [GeneratedRegex(
         @"\bv\d|\), \(",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: Timeout.Infinite)]
+        matchTimeoutMilliseconds: Timeout.Infinite
+    )]
     private static partial Regex SeveralErrors();
 
     [GeneratedRegex(
         @"\b[fr][01]",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: Timeout.Infinite)]
+        matchTimeoutMilliseconds: Timeout.Infinite
+    )]
     private static partial Regex VirtualTables();
 
     [GeneratedRegex(
         "random|changes|last_insert_rowid|locale",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant,
-        matchTimeoutMilliseconds: Timeout.Infinite)]
+        matchTimeoutMilliseconds: Timeout.Infinite
+    )]
     private static partial Regex OfConnection();
 
     private void Note(string answer)

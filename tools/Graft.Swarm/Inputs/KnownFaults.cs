@@ -8,9 +8,7 @@ namespace Graft.Swarm;
 /// </summary>
 internal static class KnownFaults
 {
-    private static readonly (string Message, string Sql, string Why)[] All =
-    [
-    ];
+    private static readonly (string Message, string Sql, string Why)[] All = [];
 
     /// <summary>Returns the explanation of a known bug, or null if the failure is new.</summary>
     /// <param name="message">The failure message.</param>

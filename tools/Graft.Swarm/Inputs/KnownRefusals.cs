@@ -27,11 +27,18 @@ internal static class KnownRefusals
 
     private static readonly string[] Messages =
     [
-        .. typeof(Refusals).GetFields(BindingFlags.NonPublic | BindingFlags.Static)
+        .. typeof(Refusals)
+            .GetFields(BindingFlags.NonPublic | BindingFlags.Static)
             .Where(static field => field.IsLiteral)
             .Select(static field => (string)field.GetRawConstantValue()!)
-            .Where(static text => text != Refusals.ForeignKey && text != Refusals.UnusedValues && text != Refusals.Zero
-                && text != Refusals.Nested && text != Refusals.NoTransaction && text != Refusals.NoRollback),
+            .Where(static text =>
+                text != Refusals.ForeignKey
+                && text != Refusals.UnusedValues
+                && text != Refusals.Zero
+                && text != Refusals.Nested
+                && text != Refusals.NoTransaction
+                && text != Refusals.NoRollback
+            ),
         .. Others,
     ];
 
@@ -48,6 +55,7 @@ internal static class KnownRefusals
 
     /// <summary>Whether the rejection also skips the remaining statements in the same SQL text.</summary>
     internal static bool EndsText(SqlFailure failure) =>
-        failure.Code == ResultCode.Authorization && failure.Message != Refusals.Explain
+        failure.Code == ResultCode.Authorization
+        && failure.Message != Refusals.Explain
         && failure.Message != Refusals.VacuumAmong;
 }

@@ -8,11 +8,19 @@ namespace Graft.Swarm;
 internal static class LibraryFunctions
 {
     private static readonly Lazy<LibraryFunction[]> Functions = new(static () =>
-        [.. Read("SELECT DISTINCT name, type, narg FROM pragma_function_list ORDER BY name, type, narg").Select(
-            static row => new LibraryFunction(row[0], row[1], int.Parse(row[2], CultureInfo.InvariantCulture)))]);
+        [
+            .. Read("SELECT DISTINCT name, type, narg FROM pragma_function_list ORDER BY name, type, narg")
+                .Select(static row => new LibraryFunction(
+                    row[0],
+                    row[1],
+                    int.Parse(row[2], CultureInfo.InvariantCulture)
+                )),
+        ]
+    );
 
     private static readonly Lazy<string[]> CollationNames = new(static () =>
-        [.. Read("SELECT name, 0, 0 FROM pragma_collation_list ORDER BY name").Select(static row => row[0])]);
+        [.. Read("SELECT name, 0, 0 FROM pragma_collation_list ORDER BY name").Select(static row => row[0])]
+    );
 
     /// <summary>All functions, with one item for each listed argument count.</summary>
     internal static LibraryFunction[] All => Functions.Value;
@@ -35,7 +43,8 @@ internal static class LibraryFunctions
             SqliteLibrary.Load(null),
             ":memory:",
             OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex,
-            vfs: null);
+            vfs: null
+        );
         using SqliteStatement list = memory.Prepare(sql);
         while (list.StepOrThrow())
         {

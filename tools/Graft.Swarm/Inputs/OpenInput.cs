@@ -27,7 +27,10 @@ internal sealed class OpenInput : IDisposable
 
         SqliteLibrary library = SqliteLibrary.Load(null);
         _factory = new ConnectionFactory(
-            new Engine(library, foreignKeys: true, SqlRules.Newest), "/", new DiskVfs(library, disk, clock));
+            new Engine(library, foreignKeys: true, SqlRules.Newest),
+            "/",
+            new DiskVfs(library, disk, clock)
+        );
         _session = new WriterSession(_factory.OpenWriter($"/{File}"), _factory);
         _ids = new GeneratedIds().Open(seed);
         _run = new TransactionRun(_session);
@@ -36,7 +39,8 @@ internal sealed class OpenInput : IDisposable
             {
                 Ids = _ids,
             },
-            rights: null);
+            rights: null
+        );
     }
 
     /// <summary>
@@ -52,8 +56,7 @@ internal sealed class OpenInput : IDisposable
         _factory.Dispose();
     }
 
-    internal SqlAnswer Call(SqlRequest request) =>
-        SqlWire.DecodeAnswer(_run.Call(SqlCommandCodec.EncodeCall(request)));
+    internal SqlAnswer Call(SqlRequest request) => SqlWire.DecodeAnswer(_run.Call(SqlCommandCodec.EncodeCall(request)));
 
     /// <summary>Returns the command that commits the transaction; null if it can't be committed.</summary>
     internal byte[]? Command() => IsOpen && _run.WhyNotCommit() is null && IsOpen ? _run.Command() : null;

@@ -69,12 +69,24 @@ internal sealed unsafe class PlainChance
     }
 
     private void Register(
-        ReadOnlySpan<byte> name, int arguments, delegate* unmanaged[Cdecl]<nint, int, nint*, void> function)
+        ReadOnlySpan<byte> name,
+        int arguments,
+        delegate* unmanaged[Cdecl]<nint, int, nint*, void> function
+    )
     {
         fixed (byte* text = name)
         {
             int code = _connection.Library.CreateFunctionV2(
-                _connection.Handle, text, arguments, Utf8AndInnocuous, 0, function, 0, 0, 0);
+                _connection.Handle,
+                text,
+                arguments,
+                Utf8AndInnocuous,
+                0,
+                function,
+                0,
+                0,
+                0
+            );
             if (code != ResultCode.Ok)
             {
                 throw _connection.Failed(code);

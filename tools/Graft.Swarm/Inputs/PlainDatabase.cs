@@ -15,7 +15,10 @@ internal sealed class PlainDatabase : IDisposable
     private const string Forget = "DELETE FROM _graft_row WHERE 0";
 
     private static readonly byte[][] FullTextBuilds =
-        [[.. "INSERT INTO f0(f0) VALUES ('rebuild')"u8], [.. "INSERT INTO f1(f1) VALUES ('rebuild')"u8]];
+    [
+        [.. "INSERT INTO f0(f0) VALUES ('rebuild')"u8],
+        [.. "INSERT INTO f1(f1) VALUES ('rebuild')"u8],
+    ];
 
     private readonly ConnectionFactory _factory;
     private readonly StoppedClock _clock;
@@ -35,7 +38,10 @@ internal sealed class PlainDatabase : IDisposable
 
         SqliteLibrary library = SqliteLibrary.Load(null);
         _factory = new ConnectionFactory(
-            new Engine(library, foreignKeys: true, SqlRules.Newest), "/", new DiskVfs(library, disk, clock));
+            new Engine(library, foreignKeys: true, SqlRules.Newest),
+            "/",
+            new DiskVfs(library, disk, clock)
+        );
         (_connection, _chance) = Open();
         _connection.Execute(WriterSession.OwnTables);
         if (file is not null)
@@ -122,7 +128,11 @@ internal sealed class PlainDatabase : IDisposable
     /// <param name="answered">The state machine's response to each call.</param>
     /// <param name="commits">Whether the transaction was committed.</param>
     internal List<SqlResult>[] RunOpen(
-        IReadOnlyList<SqlRequest> calls, ulong seed, IReadOnlyList<SqlAnswer> answered, bool commits)
+        IReadOnlyList<SqlRequest> calls,
+        ulong seed,
+        IReadOnlyList<SqlAnswer> answered,
+        bool commits
+    )
     {
         Begin(calls[0], seed);
         _connection.Execute("BEGIN IMMEDIATE");
@@ -181,7 +191,12 @@ internal sealed class PlainDatabase : IDisposable
     internal UInt128 Digest()
     {
         var reader = new Reader(
-            _factory.OpenReader(File), _factory.OpenFunctions(entryClock: false), _factory.Rules, _clock, inline: true);
+            _factory.OpenReader(File),
+            _factory.OpenFunctions(entryClock: false),
+            _factory.Rules,
+            _clock,
+            inline: true
+        );
         reader.Begin();
         using var digest = new LogicalDigest(reader, _clock, long.MaxValue);
         return Finished.Call(digest.ComputeAsync(CancellationToken.None));
@@ -203,8 +218,10 @@ internal sealed class PlainDatabase : IDisposable
     }
 
     private static bool MentionsStatistics(SqlRequest request) =>
-        request.Statements.Any(static one => one.Sql.Contains("ANALYZE", StringComparison.OrdinalIgnoreCase)
-            || one.Sql.Contains("sqlite_stat", StringComparison.OrdinalIgnoreCase));
+        request.Statements.Any(static one =>
+            one.Sql.Contains("ANALYZE", StringComparison.OrdinalIgnoreCase)
+            || one.Sql.Contains("sqlite_stat", StringComparison.OrdinalIgnoreCase)
+        );
 
     private (SqliteConnection Connection, PlainChance Chance) Open()
     {

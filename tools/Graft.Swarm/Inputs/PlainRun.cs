@@ -12,7 +12,11 @@ namespace Graft.Swarm;
 /// back.
 /// </param>
 internal sealed class PlainRun(
-    SqliteConnection connection, SqlRequest request, IReadOnlyList<SqlResult> answered, bool isOpen = false)
+    SqliteConnection connection,
+    SqlRequest request,
+    IReadOnlyList<SqlResult> answered,
+    bool isOpen = false
+)
 {
     private static readonly string[] FullTextTables = ["f0", "f1"];
 
@@ -50,8 +54,7 @@ internal sealed class PlainRun(
         {
             _binder.Begin(ref items);
             RunText(items.Sql.Span, items.Item);
-            if (request.BindStrictly && !items.Sql.Span.Contains((byte)0) && !IsOver
-                && _binder.HasUnused())
+            if (request.BindStrictly && !items.Sql.Span.Contains((byte)0) && !IsOver && _binder.HasUnused())
             {
                 Fail(items.Item, ResultCode.Range, Refusals.UnusedValues);
             }
@@ -118,7 +121,7 @@ internal sealed class PlainRun(
             new IndexSettings().Reload(connection, FullTextTables);
         }
 
-        for (ReadOnlySpan<byte> rest = sql; !rest.IsEmpty && !IsOver;)
+        for (ReadOnlySpan<byte> rest = sql; !rest.IsEmpty && !IsOver; )
         {
             SqlFailure? failed = Results.Count < answered.Count ? answered[Results.Count] as SqlFailure : null;
             SqlFailure? refused = failed is not null && KnownRefusals.Knows(failed) ? failed : null;
@@ -158,8 +161,12 @@ internal sealed class PlainRun(
                 }
                 else if (statement is not null)
                 {
-                    SavesStatements |= failed is not null && !IsKept(failed.Code, statement)
-                        && !connection.IsAutocommit && !statement.IsReadOnly && (isOpen || !request.AllOrNothing);
+                    SavesStatements |=
+                        failed is not null
+                        && !IsKept(failed.Code, statement)
+                        && !connection.IsAutocommit
+                        && !statement.IsReadOnly
+                        && (isOpen || !request.AllOrNothing);
                     if (_tokens.Is(rest, 0, "ALTER"u8))
                     {
                         ViewColumns.ComputeAll(connection);
@@ -167,7 +174,9 @@ internal sealed class PlainRun(
 
                     FollowRowId(statement, rest[..used]);
                     _isCommit = _tokens.Is(rest, 0, "COMMIT"u8) || _tokens.Is(rest, 0, "END"u8);
-                    _isOfSchema = _tokens.Is(rest, 0, "CREATE"u8) || _tokens.Is(rest, 0, "ALTER"u8)
+                    _isOfSchema =
+                        _tokens.Is(rest, 0, "CREATE"u8)
+                        || _tokens.Is(rest, 0, "ALTER"u8)
                         || _tokens.Is(rest, 0, "DROP"u8);
                     Run(statement, item);
                     FollowVirtualRowId(rest[..used]);
@@ -185,8 +194,12 @@ internal sealed class PlainRun(
             throw new PlainFault("a statement writes a last rowid that isn't the machine's");
         }
 
-        if (HasOtherRowId && statement.IsReadOnly && Results.Count < answered.Count
-            && answered[Results.Count] is SqlRows { LastRowId: long last })
+        if (
+            HasOtherRowId
+            && statement.IsReadOnly
+            && Results.Count < answered.Count
+            && answered[Results.Count] is SqlRows { LastRowId: long last }
+        )
         {
             SetLastRowId(last);
         }
@@ -195,9 +208,13 @@ internal sealed class PlainRun(
     // After a command to a full-text index SQLite's last rowid is undefined (docs/internals/sqlite.md, D10).
     private void FollowVirtualRowId(ReadOnlySpan<byte> sql)
     {
-        if (Results is [.., SqlChange] && Results.Count <= answered.Count
-            && answered[Results.Count - 1] is SqlChange { LastRowId: long last } && last != LastRowId()
-            && IsFullTextCommand(sql))
+        if (
+            Results is [.., SqlChange]
+            && Results.Count <= answered.Count
+            && answered[Results.Count - 1] is SqlChange { LastRowId: long last }
+            && last != LastRowId()
+            && IsFullTextCommand(sql)
+        )
         {
             SetLastRowId(last);
         }
@@ -225,8 +242,9 @@ internal sealed class PlainRun(
         int before = TotalChanges();
         var values = new List<SqlValue>();
         int code;
-        while ((code = _isCommit ? Commit(connection, statement, HasStaleViolations) : statement.Step())
-            == ResultCode.Row)
+        while (
+            (code = _isCommit ? Commit(connection, statement, HasStaleViolations) : statement.Step()) == ResultCode.Row
+        )
         {
             for (int column = 0; column < columns; column++)
             {
@@ -266,9 +284,11 @@ internal sealed class PlainRun(
         }
 
         long last = LastRowId();
-        Results.Add(columns == 0
-            ? new SqlChange(item, affected, last)
-            : new SqlRows(item, [.. Columns(statement, columns)], values.ToArray(), affected, last));
+        Results.Add(
+            columns == 0
+                ? new SqlChange(item, affected, last)
+                : new SqlRows(item, [.. Columns(statement, columns)], values.ToArray(), affected, last)
+        );
         if (isSaved)
         {
             statement.Reset();
@@ -287,7 +307,8 @@ internal sealed class PlainRun(
             yield return new SqlColumn(
                 Encoding.UTF8.GetString(statement.Name(column)),
                 Encoding.UTF8.GetString(statement.DeclaredType(column)),
-                Encoding.UTF8.GetString(statement.Table(column)));
+                Encoding.UTF8.GetString(statement.Table(column))
+            );
         }
     }
 
@@ -297,8 +318,7 @@ internal sealed class PlainRun(
 
     private unsafe long LastRowId() => connection.Library.LastInsertRowId(connection.Handle);
 
-    private unsafe void SetLastRowId(long rowId) =>
-        connection.Library.SetLastInsertRowId(connection.Handle, rowId);
+    private unsafe void SetLastRowId(long rowId) => connection.Library.SetLastInsertRowId(connection.Handle, rowId);
 
     private void Fail(int item, int code, string message)
     {

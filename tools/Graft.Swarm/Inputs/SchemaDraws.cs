@@ -10,22 +10,58 @@ internal sealed class SchemaDraws(SeededRandom random, ValueDraws values, Expres
     internal static readonly string[] Columns = ["a", "b", "c", "d"];
 
     private static readonly string[] Types =
-        ["", "", "INTEGER", "TEXT", "REAL", "BLOB", "NUMERIC", "INT", "VARCHAR(10)", "ANY", "DOUBLE PRECISION"];
+    [
+        "",
+        "",
+        "INTEGER",
+        "TEXT",
+        "REAL",
+        "BLOB",
+        "NUMERIC",
+        "INT",
+        "VARCHAR(10)",
+        "ANY",
+        "DOUBLE PRECISION",
+    ];
 
-    private static readonly string[] Conflicts = ["", "", "", " ON CONFLICT ROLLBACK", " ON CONFLICT ABORT",
+    private static readonly string[] Conflicts =
+    [
+        "",
+        "",
+        "",
+        " ON CONFLICT ROLLBACK",
+        " ON CONFLICT ABORT",
         " ON CONFLICT FAIL",
-        " ON CONFLICT IGNORE", " ON CONFLICT REPLACE"];
+        " ON CONFLICT IGNORE",
+        " ON CONFLICT REPLACE",
+    ];
 
     private static readonly string[] OptionsOfFive =
     [
-        "", ", c UNINDEXED", ", prefix='2 3'", ", tokenize='porter ascii'", ", tokenize=trigram", ", detail=none",
-        ", content=''", ", content='t3', content_rowid='a'", ", columnsize=0", ", tokenize='none'", ", a",
+        "",
+        ", c UNINDEXED",
+        ", prefix='2 3'",
+        ", tokenize='porter ascii'",
+        ", tokenize=trigram",
+        ", detail=none",
+        ", content=''",
+        ", content='t3', content_rowid='a'",
+        ", columnsize=0",
+        ", tokenize='none'",
+        ", a",
     ];
 
     private static readonly string[] OptionsOfFour =
     [
-        "", ", tokenize=porter", ", tokenize=unicode61", ", order=desc", ", prefix=\"1\"", ", notindexed=b",
-        ", content=\"t3\"", ", matchinfo=fts3", ", compress=upper, uncompress=lower",
+        "",
+        ", tokenize=porter",
+        ", tokenize=unicode61",
+        ", order=desc",
+        ", prefix=\"1\"",
+        ", notindexed=b",
+        ", content=\"t3\"",
+        ", matchinfo=fts3",
+        ", compress=upper, uncompress=lower",
     ];
 
     /// <summary>Generates the initial schema of a script, with objects of every kind.</summary>
@@ -75,8 +111,13 @@ internal sealed class SchemaDraws(SeededRandom random, ValueDraws values, Expres
         bool isWithoutRowId = random.Chance(200);
         bool isStrict = random.Chance(200);
         var parts = Columns[..count].Select(Column).ToList();
-        string options = isWithoutRowId ? isStrict ? " WITHOUT ROWID, STRICT" : " WITHOUT ROWID" : isStrict
-            ? " STRICT" : "";
+        string options = isWithoutRowId
+            ? isStrict
+                ? " WITHOUT ROWID, STRICT"
+                : " WITHOUT ROWID"
+            : isStrict
+                ? " STRICT"
+                : "";
         if (isWithoutRowId || random.Chance(150))
         {
             parts.Add($"PRIMARY KEY (a{Pick("", ", b", " DESC", " COLLATE nocase")}){Pick(Conflicts)}");
@@ -123,9 +164,16 @@ internal sealed class SchemaDraws(SeededRandom random, ValueDraws values, Expres
         return column;
     }
 
-    private string Action() => Pick("", " ON DELETE CASCADE", " ON UPDATE CASCADE ON DELETE SET NULL",
-        " ON DELETE SET DEFAULT",
-        " ON DELETE RESTRICT", " DEFERRABLE INITIALLY DEFERRED", " ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED");
+    private string Action() =>
+        Pick(
+            "",
+            " ON DELETE CASCADE",
+            " ON UPDATE CASCADE ON DELETE SET NULL",
+            " ON DELETE SET DEFAULT",
+            " ON DELETE RESTRICT",
+            " DEFERRABLE INITIALLY DEFERRED",
+            " ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED"
+        );
 
     private string Index(string name)
     {
@@ -139,9 +187,9 @@ internal sealed class SchemaDraws(SeededRandom random, ValueDraws values, Expres
 
     private string View(string name) =>
         $"CREATE VIEW {Pick("", "IF NOT EXISTS ")}{name}{Pick("", "(a, b)")} AS SELECT "
-            + $"{expressions.Draw(2, "a", "b")} AS a, b"
+        + $"{expressions.Draw(2, "a", "b")} AS a, b"
         + $" FROM {Pick("t0", "t1", "t2", "t3", "v1", "f0", "json_each('[1,2]')")}"
-            + Pick("", " WHERE a > 1", " GROUP BY b", " LIMIT 3");
+        + Pick("", " WHERE a > 1", " GROUP BY b", " LIMIT 3");
 
     private string Trigger(string name)
     {
@@ -162,14 +210,14 @@ internal sealed class SchemaDraws(SeededRandom random, ValueDraws values, Expres
         return random.Chance(150)
             ? $"CREATE TRIGGER {name} INSTEAD OF {what} ON v0 BEGIN {body}; END"
             : $"CREATE TRIGGER {Pick("", "IF NOT EXISTS ")}{name} {Pick("BEFORE", "AFTER", "AFTER", "")} {what} ON "
-            + $"{table}"
+                + $"{table}"
                 + $"{Pick("", " FOR EACH ROW")}{(random.Chance(200) ? $" WHEN {expressions.Draw(1, $"{row}.a")}" : "")}"
                 + $" BEGIN {body}; END";
     }
 
     private string FullText(string name, bool isFive) =>
         $"CREATE VIRTUAL TABLE {Pick("", "", "IF NOT EXISTS ")}{name} USING "
-            + (isFive ? $"fts5(a, b{Pick(OptionsOfFive)})" : $"fts{Pick("3", "4")}(a, b{Pick(OptionsOfFour)})");
+        + (isFive ? $"fts5(a, b{Pick(OptionsOfFive)})" : $"fts{Pick("3", "4")}(a, b{Pick(OptionsOfFour)})");
 
     private string Pick(params ReadOnlySpan<string> choices) => choices[random.Next(0, choices.Length - 1)];
 }

@@ -10,11 +10,49 @@ internal static class TextBender
 {
     private static readonly string[] Pieces =
     [
-        " /* c */ ", " -- c\n", "/*", "--", ";", ";;", "'", "\"", "`", "[", "]", "(", ")", ",", "\uFEFF", "\u00A0",
-        "\0", "\t", "\f", "\r\n",
-        "?", "?1", "?99999", ":a", "@a", "$a::b(c)", "#", "!", "\\", "0x", "1_000", "1e", "x'0'", " NULL ", " NOT ",
+        " /* c */ ",
+        " -- c\n",
+        "/*",
+        "--",
+        ";",
+        ";;",
+        "'",
+        "\"",
+        "`",
+        "[",
+        "]",
+        "(",
+        ")",
+        ",",
+        "\uFEFF",
+        "\u00A0",
+        "\0",
+        "\t",
+        "\f",
+        "\r\n",
+        "?",
+        "?1",
+        "?99999",
+        ":a",
+        "@a",
+        "$a::b(c)",
+        "#",
+        "!",
+        "\\",
+        "0x",
+        "1_000",
+        "1e",
+        "x'0'",
+        " NULL ",
+        " NOT ",
         " SELECT ",
-        " VALUES ", " EXPLAIN ", " COLLATE ", "\U0001F600", " AS ", " INDEXED BY i0 ", ".",
+        " VALUES ",
+        " EXPLAIN ",
+        " COLLATE ",
+        "\U0001F600",
+        " AS ",
+        " INDEXED BY i0 ",
+        ".",
     ];
 
     internal static byte[] Bend(string sql, SeededRandom random)
@@ -39,8 +77,12 @@ internal static class TextBender
             case 6:
                 return [.. text, (byte)';', (byte)' ', .. text];
             default:
-                return [.. text[..at], .. Encoding.UTF8.GetBytes(Pieces[random.Next(0, Pieces.Length - 1)]),
-                    .. text[at..]];
+                return
+                [
+                    .. text[..at],
+                    .. Encoding.UTF8.GetBytes(Pieces[random.Next(0, Pieces.Length - 1)]),
+                    .. text[at..],
+                ];
         }
     }
 }

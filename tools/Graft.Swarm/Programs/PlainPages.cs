@@ -35,14 +35,17 @@ internal sealed class PlainPages
 
         if (command.Kind == PageCommandKind.Commit)
         {
-            _databases[command.Database] =
-                Write(this[command.Database], command.Size, command.PageSize, _open[command.Database]);
+            _databases[command.Database] = Write(
+                this[command.Database],
+                command.Size,
+                command.PageSize,
+                _open[command.Database]
+            );
         }
     }
 
     /// <summary>Returns the file contents after a transaction.</summary>
-    internal static byte[] Write(
-        byte[] before, uint size, int pageSize, IEnumerable<(uint Number, byte[] Page)> pages)
+    internal static byte[] Write(byte[] before, uint size, int pageSize, IEnumerable<(uint Number, byte[] Page)> pages)
     {
         byte[] after = new byte[size * pageSize];
         before.AsSpan(0, Math.Min(before.Length, after.Length)).CopyTo(after);

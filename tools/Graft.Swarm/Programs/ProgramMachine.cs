@@ -53,7 +53,8 @@ internal sealed class ProgramMachine(PageStateMachine machine) : IDiskStateMachi
         }
 
         return ValueTask.FromResult<ReadOnlyMemory<byte>>(
-            (byte[])[.. BitConverter.GetBytes(source.Run), source.HasRunEnded ? (byte)1 : (byte)0, .. file]);
+            (byte[])[.. BitConverter.GetBytes(source.Run), source.HasRunEnded ? (byte)1 : (byte)0, .. file]
+        );
     }
 
     /// <summary>

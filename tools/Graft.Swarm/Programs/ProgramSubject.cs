@@ -30,18 +30,30 @@ internal sealed class ProgramSubject
     /// <summary>The number of applications started.</summary>
     internal int Started { get; private set; }
 
-    internal Subject Subject => new(Open, Draw, static _ => Question)
-    {
-        Opening = [PageCommand.BeginRun],
-        Converse = RunAsync,
-        Validate = Judge,
-        CompareEvery = 8,
-        BearsDiskErrors = true,
-        HasGivenUp = static machine => ((ProgramMachine)machine).IsGivenUp,
-    };
+    internal Subject Subject =>
+        new(Open, Draw, static _ => Question)
+        {
+            Opening = [PageCommand.BeginRun],
+            Converse = RunAsync,
+            Validate = Judge,
+            CompareEvery = 8,
+            BearsDiskErrors = true,
+            HasGivenUp = static machine => ((ProgramMachine)machine).IsGivenUp,
+        };
 
-    private static ProgramMachine Open(SimulatedMachineContext place) => new(new PageStateMachine(
-        new PageOptions { Directory = "/", Disk = place.Disk, Inline = true, JournalBytesMax = 20_000 }, place.Time));
+    private static ProgramMachine Open(SimulatedMachineContext place) =>
+        new(
+            new PageStateMachine(
+                new PageOptions
+                {
+                    Directory = "/",
+                    Disk = place.Disk,
+                    Inline = true,
+                    JournalBytesMax = 20_000,
+                },
+                place.Time
+            )
+        );
 
     // Commands that other clients send alongside the applications: occasionally a new run, otherwise commands of runs
     // that have ended.
@@ -128,10 +140,13 @@ internal sealed class ProgramSubject
     }
 
     private string? Judge(
-        IReadOnlyList<(ReadOnlyMemory<byte> Command, ReadOnlyMemory<byte> Answer)> applied, Func<string, int?> placeOf)
+        IReadOnlyList<(ReadOnlyMemory<byte> Command, ReadOnlyMemory<byte> Answer)> applied,
+        Func<string, int?> placeOf
+    )
     {
         var expected = new List<(int Length, byte[] File, string What)>(
-            _given.Select(static given => (given.Length, given.File, "a program gets what the log has")));
+            _given.Select(static given => (given.Length, given.File, "a program gets what the log has"))
+        );
         foreach ((string command, byte[] file) in _told)
         {
             if (placeOf(command) is not { } place)

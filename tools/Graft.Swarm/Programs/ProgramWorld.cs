@@ -43,8 +43,13 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
     /// Called when SQLite confirms a commit, with the command's name and the exact database contents expected after it.
     /// </param>
     internal ProgramWorld(
-        MultiStepClient client, PageRun run, string name, byte[] file, DialoguePageWriter log,
-        Action<string, byte[]> tell)
+        MultiStepClient client,
+        PageRun run,
+        string name,
+        byte[] file,
+        DialoguePageWriter log,
+        Action<string, byte[]> tell
+    )
     {
         (_client, _run, _name, _log, _tell) = (client, run, name, log, tell);
         Random = new Random(client.Random.Next(0, int.MaxValue - 1));
@@ -218,9 +223,8 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
             }
 
             bool isLast = header.Flags == MessageHeader.Yes;
-            PageOutcome outcome = header.Number == _failed
-                ? PageOutcome.Refused
-                : await SendAsync(header.Number, message.Body, isLast);
+            PageOutcome outcome =
+                header.Number == _failed ? PageOutcome.Refused : await SendAsync(header.Number, message.Body, isLast);
             IsOver |= outcome == PageOutcome.RunIsOver;
             if (outcome == PageOutcome.Refused)
             {

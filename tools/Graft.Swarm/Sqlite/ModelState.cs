@@ -10,8 +10,8 @@ internal sealed record ModelState
     private const string Error = "an error";
     private const string Done = "done";
 
-    private ImmutableSortedDictionary<long, long> Registers { get; init; } = Enumerable.Range(1, ModelStep.Registers)
-        .ToImmutableSortedDictionary(static id => (long)id, static _ => 0L);
+    private ImmutableSortedDictionary<long, long> Registers { get; init; } =
+        Enumerable.Range(1, ModelStep.Registers).ToImmutableSortedDictionary(static id => (long)id, static _ => 0L);
 
     private long Counter { get; init; }
 
@@ -46,21 +46,28 @@ internal sealed record ModelState
         }
 
         // Savepoints don't outlive their transaction.
-        return state with { Saved = null };
+        return state with
+        {
+            Saved = null,
+        };
     }
 
     private static long IdIn(SqlResult answer) => (answer as SqlChange)?.LastRowId ?? 0;
 
-    private static string Show(ModelStep step, SqlResult answer) => answer switch
-    {
-        SqlFailure => Error,
-        SqlRows rows => string.Join(
-            ", ", Enumerable.Range(0, rows.Count).Select(row => string.Join('|', rows[row].ToArray()))),
-        SqlChange change when step.IsInsert => Row(change.LastRowId),
-        SqlChange change when step.Kind is StepKind.WriteRegister or StepKind.DropLastChild =>
-            Changed(change.RowsAffected),
-        _ => Done,
-    };
+    private static string Show(ModelStep step, SqlResult answer) =>
+        answer switch
+        {
+            SqlFailure => Error,
+            SqlRows rows => string.Join(
+                ", ",
+                Enumerable.Range(0, rows.Count).Select(row => string.Join('|', rows[row].ToArray()))
+            ),
+            SqlChange change when step.IsInsert => Row(change.LastRowId),
+            SqlChange change when step.Kind is StepKind.WriteRegister or StepKind.DropLastChild => Changed(
+                change.RowsAffected
+            ),
+            _ => Done,
+        };
 
     private static string Row(long id) => string.Create(CultureInfo.InvariantCulture, $"row {id}");
 
@@ -97,9 +104,15 @@ internal sealed record ModelState
             case StepKind.ReadParents:
                 return (this, $"{Text(Parents.Count)}|{Total(Parents)}");
             case StepKind.ReadChildren:
-                return (this, string.Join(", ", from child in Children
-                                                where child.Value.Parent == one
-                                                select $"{Text(child.Key)}|{Text(child.Value.Name)}"));
+                return (
+                    this,
+                    string.Join(
+                        ", ",
+                        from child in Children
+                        where child.Value.Parent == one
+                        select $"{Text(child.Key)}|{Text(child.Value.Name)}"
+                    )
+                );
             case StepKind.ReadAllChildren:
                 return (this, $"{Text(Children.Count)}|{Total(Children.Values.Select(static child => child.Name))}");
             case StepKind.CreateSpare:

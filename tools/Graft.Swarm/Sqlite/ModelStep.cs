@@ -49,16 +49,14 @@ internal readonly record struct ModelStep(StepKind Kind, long One = 0, long Two 
                 StepKind.ReadRegister or StepKind.AddParent or StepKind.ReadChildren => 1,
                 _ => 0,
             };
-            SqlParameter[] values =
-                [new(null, SqlValue.FromInteger(One)), new(null, SqlValue.FromInteger(Two))];
+            SqlParameter[] values = [new(null, SqlValue.FromInteger(One)), new(null, SqlValue.FromInteger(Two))];
             return new SqlStatement(sql, values[..count]);
         }
     }
 
     internal bool IsInsert => Kind is StepKind.AddParent or StepKind.AddChild or StepKind.ReplaceChild;
 
-    public override string ToString() =>
-        string.Create(CultureInfo.InvariantCulture, $"{Statement.Sql} ({One}, {Two})");
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Statement.Sql} ({One}, {Two})");
 
     private string Named(string sql) =>
         sql.Replace("{0}", One.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal);

@@ -69,11 +69,13 @@ internal sealed class OpenTransactions
     }
 
     /// <summary>Generates a query.</summary>
-    internal static ReadOnlyMemory<byte> DrawQuery(SeededRandom random) => SqlWire.Encode(new SqlQuery(
-    [
-        new ModelStep(random.Chance(500) ? StepKind.ReadParents : StepKind.ReadAllChildren).Statement,
-        new ModelStep(StepKind.ReadRegister, random.Next(1, ModelStep.Registers)).Statement,
-    ]));
+    internal static ReadOnlyMemory<byte> DrawQuery(SeededRandom random) =>
+        SqlWire.Encode(
+            new SqlQuery([
+                new ModelStep(random.Chance(500) ? StepKind.ReadParents : StepKind.ReadAllChildren).Statement,
+                new ModelStep(StepKind.ReadRegister, random.Next(1, ModelStep.Registers)).Statement,
+            ])
+        );
 
     /// <summary>Runs one client transaction, which commits, rolls back or is abandoned.</summary>
     internal async Task RunAsync(MultiStepClient client)
@@ -94,7 +96,8 @@ internal sealed class OpenTransactions
                     return result;
                 },
                 async (command, _) => await client.WriteAsync(command, name => told.Name = name),
-                options);
+                options
+            );
             _told.Add(told);
             if (await AskAllAsync(client, transaction, told) && !random.Chance(100))
             {
@@ -110,13 +113,15 @@ internal sealed class OpenTransactions
         catch (GraftException failed)
         {
             // The transaction failed, or its outcome is unknown to the client. The log has the real outcome.
-            client.Mark(failed switch
-            {
-                TransactionConflictException => "TransactionInConflict",
-                TransactionRefusedException => "TransactionRefused",
-                UnknownOutcomeException => "TransactionUnknown",
-                _ => "TransactionLost",
-            });
+            client.Mark(
+                failed switch
+                {
+                    TransactionConflictException => "TransactionInConflict",
+                    TransactionRefusedException => "TransactionRefused",
+                    UnknownOutcomeException => "TransactionUnknown",
+                    _ => "TransactionLost",
+                }
+            );
         }
     }
 
@@ -124,7 +129,9 @@ internal sealed class OpenTransactions
     /// Replays the committed operations in log order and compares the results with those that clients received.
     /// </summary>
     internal string? Judge(
-        IReadOnlyList<(ReadOnlyMemory<byte> Command, ReadOnlyMemory<byte> Answer)> applied, Func<string, int?> placeOf)
+        IReadOnlyList<(ReadOnlyMemory<byte> Command, ReadOnlyMemory<byte> Answer)> applied,
+        Func<string, int?> placeOf
+    )
     {
         var committed = new Dictionary<int, Told>();
         foreach (Told told in _told)
@@ -190,9 +197,10 @@ internal sealed class OpenTransactions
             }
 
             var request = new SqlRequest([.. steps.Select(static step => step.Statement)]);
-            SqlAnswer answer = left % 2 == 0
-                ? await OnlyPieceAsync(await transaction.StreamAsync(request))
-                : await transaction.ExecuteAsync(request);
+            SqlAnswer answer =
+                left % 2 == 0
+                    ? await OnlyPieceAsync(await transaction.StreamAsync(request))
+                    : await transaction.ExecuteAsync(request);
             if (answer.Refusal is not null)
             {
                 return false;
@@ -219,24 +227,25 @@ internal sealed class OpenTransactions
         return only!;
     }
 
-    private ModelStep DrawStep(SeededRandom random, long parent, bool isOpen) => random.Next(0, isOpen ? 21 : 18) switch
-    {
-        <= 2 => new ModelStep(StepKind.ReadRegister, random.Next(1, ModelStep.Registers)),
-        <= 4 => new ModelStep(StepKind.WriteRegister, random.Next(1, ModelStep.Registers), ++_names),
-        5 => new ModelStep(StepKind.Count),
-        <= 7 => new ModelStep(StepKind.AddParent, ++_names),
-        <= 9 => new ModelStep(StepKind.AddChild, parent, ++_names),
-        <= 11 => new ModelStep(StepKind.ReplaceChild, parent, ++_names),
-        12 => new ModelStep(StepKind.DropLastChild),
-        13 => new ModelStep(StepKind.ReadParents),
-        14 => new ModelStep(StepKind.ReadChildren, parent),
-        15 => new ModelStep(StepKind.ReadAllChildren),
-        16 => new ModelStep(random.Chance(500) ? StepKind.CreateSpare : StepKind.DropSpare, random.Next(0, 1)),
-        <= 18 => new ModelStep(random.Chance(500) ? StepKind.FillSpare : StepKind.ReadSpare, random.Next(0, 1)),
-        19 => new ModelStep(StepKind.Savepoint),
-        20 => new ModelStep(StepKind.RollBackTo),
-        _ => new ModelStep(StepKind.Release),
-    };
+    private ModelStep DrawStep(SeededRandom random, long parent, bool isOpen) =>
+        random.Next(0, isOpen ? 21 : 18) switch
+        {
+            <= 2 => new ModelStep(StepKind.ReadRegister, random.Next(1, ModelStep.Registers)),
+            <= 4 => new ModelStep(StepKind.WriteRegister, random.Next(1, ModelStep.Registers), ++_names),
+            5 => new ModelStep(StepKind.Count),
+            <= 7 => new ModelStep(StepKind.AddParent, ++_names),
+            <= 9 => new ModelStep(StepKind.AddChild, parent, ++_names),
+            <= 11 => new ModelStep(StepKind.ReplaceChild, parent, ++_names),
+            12 => new ModelStep(StepKind.DropLastChild),
+            13 => new ModelStep(StepKind.ReadParents),
+            14 => new ModelStep(StepKind.ReadChildren, parent),
+            15 => new ModelStep(StepKind.ReadAllChildren),
+            16 => new ModelStep(random.Chance(500) ? StepKind.CreateSpare : StepKind.DropSpare, random.Next(0, 1)),
+            <= 18 => new ModelStep(random.Chance(500) ? StepKind.FillSpare : StepKind.ReadSpare, random.Next(0, 1)),
+            19 => new ModelStep(StepKind.Savepoint),
+            20 => new ModelStep(StepKind.RollBackTo),
+            _ => new ModelStep(StepKind.Release),
+        };
 
     /// <summary>A transaction as observed by its client.</summary>
     private sealed class Told

@@ -24,7 +24,19 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false)
     private const int PreviousRules = 3;
 
     private static readonly string[] Users = ["ada", "bob"];
-    private static readonly string[] Permissions = ["read", "read:a", "read:b", "read:c", "read:s", "write:a", "write:c", "write:k", "write:w", "write"];
+    private static readonly string[] Permissions =
+    [
+        "read",
+        "read:a",
+        "read:b",
+        "read:c",
+        "read:s",
+        "write:a",
+        "write:c",
+        "write:k",
+        "write:w",
+        "write",
+    ];
 
     // Shared by all simulations, because creating it takes longer than anything else that they do.
     private static readonly Lazy<byte[]> Uploaded = new(MakeDatabase);
@@ -32,17 +44,21 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false)
     // The engines differ in one setting and in their rules, so every state machine supports them. Switching from the
     // last to the first needs no copy.
     private static readonly Lazy<Fingerprint[]> Engines = new(static () =>
-    [
-        FingerprintOf(foreignKeys: true, SqlRules.Newest), FingerprintOf(foreignKeys: false, SqlRules.Newest),
-        FingerprintOf(foreignKeys: true, SqlRules.First), FingerprintOf(foreignKeys: true, SqlRules.All[^2]),
-    ]);
+        [
+            FingerprintOf(foreignKeys: true, SqlRules.Newest),
+            FingerprintOf(foreignKeys: false, SqlRules.Newest),
+            FingerprintOf(foreignKeys: true, SqlRules.First),
+            FingerprintOf(foreignKeys: true, SqlRules.All[^2]),
+        ]
+    );
 
     private readonly Queue<ReadOnlyMemory<byte>> _upload = new();
     private readonly Queue<ReadOnlyMemory<byte>> _change = new();
     private int _drawn;
 
     /// <summary>The command that creates the tables that most requests use.</summary>
-    internal static ReadOnlyMemory<byte> Schema { get; } = SqlWire.Encode(new SqlRequest([new SqlStatement(ScriptDraws.Schema)]));
+    internal static ReadOnlyMemory<byte> Schema { get; } =
+        SqlWire.Encode(new SqlRequest([new SqlStatement(ScriptDraws.Schema)]));
 
     /// <summary>Generates a command: a random request, a chunk of a database upload, or an engine change.</summary>
     internal ReadOnlyMemory<byte> Draw(SeededRandom random)
@@ -77,8 +93,7 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false)
         do
         {
             drawn = SqlWire.Encode(new ScriptDraws(random).Request() with { User = DrawUser(random) });
-        }
-        while (drawn.Length > MachineSimulation.CommandBytesMax);
+        } while (drawn.Length > MachineSimulation.CommandBytesMax);
         return drawn;
     }
 
@@ -87,15 +102,16 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false)
     /// rule set.
     /// </summary>
     internal static ReadOnlyMemory<byte>[] ChangeEngine(int from, int to) =>
-    [
-        SqlCommandCodec.EncodeOffer(new NodeId(1), Engines.Value[to]),
-        SqlCommandCodec.EncodeRenewal(Engines.Value[from].Value, Engines.Value[to]),
-    ];
+        [
+            SqlCommandCodec.EncodeOffer(new NodeId(1), Engines.Value[to]),
+            SqlCommandCodec.EncodeRenewal(Engines.Value[from].Value, Engines.Value[to]),
+        ];
 
     /// <summary>
     /// Chooses the user whose permissions apply to a request. Usually null, which means unrestricted.
     /// </summary>
-    internal static string? DrawUser(SeededRandom random) => random.Chance(100) ? Users[random.Next(0, Users.Length - 1)] : null;
+    internal static string? DrawUser(SeededRandom random) =>
+        random.Chance(100) ? Users[random.Next(0, Users.Length - 1)] : null;
 
     // Guess the revision. The change is rejected if the guess is wrong.
     private static AccountChange DrawAccount(SeededRandom random)
@@ -108,10 +124,13 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false)
             rights = rights.Change(Permissions[random.Next(0, Permissions.Length - 1)], isGranted: true)!;
         }
 
-        return random.Chance(150) ? new AccountChange.Remove(revision, name) : new AccountChange.Put(revision, name, rights, null);
+        return random.Chance(150)
+            ? new AccountChange.Remove(revision, name)
+            : new AccountChange.Put(revision, name, rights, null);
     }
 
-    private static Fingerprint FingerprintOf(bool foreignKeys, SqlRules rules) => new Engine(SqliteLibrary.Load(null), foreignKeys, rules).Fingerprint;
+    private static Fingerprint FingerprintOf(bool foreignKeys, SqlRules rules) =>
+        new Engine(SqliteLibrary.Load(null), foreignKeys, rules).Fingerprint;
 
     // Cycle through the engines. If a change is lost, the following ones are rejected until the cycle returns to it.
     private void BeginChange(int to) =>
@@ -126,7 +145,13 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false)
         _upload.Enqueue(Upload.EncodeBegin(new Upload(hash, database.Length, UploadSeconds)));
         for (int offset = 0; offset < database.Length; offset += PieceBytes)
         {
-            _upload.Enqueue(Upload.EncodePiece(hash, offset, database.AsSpan(offset, Math.Min(PieceBytes, database.Length - offset))));
+            _upload.Enqueue(
+                Upload.EncodePiece(
+                    hash,
+                    offset,
+                    database.AsSpan(offset, Math.Min(PieceBytes, database.Length - offset))
+                )
+            );
         }
 
         _upload.Enqueue(Upload.EncodeEnd(hash));
@@ -135,10 +160,14 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false)
 
     private static byte[] MakeDatabase()
     {
-        SqliteStateMachine machine = SqliteSubject.Open(new SimulatedMachineContext(new MemoryDisk(), TimeProvider.System));
+        SqliteStateMachine machine = SqliteSubject.Open(
+            new SimulatedMachineContext(new MemoryDisk(), TimeProvider.System)
+        );
         using var file = new MemoryStream();
         Task filled = FillAsync(machine, file);
-        return filled.IsCompletedSuccessfully ? file.ToArray() : throw new InvalidOperationException("A database that runs inline waits for something.", filled.Exception);
+        return filled.IsCompletedSuccessfully
+            ? file.ToArray()
+            : throw new InvalidOperationException("A database that runs inline waits for something.", filled.Exception);
     }
 
     // Completes synchronously.
@@ -149,7 +178,16 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false)
             await machine.OpenAsync(new MachineContext(new ClusterId(1), new NodeId(1), GraftNode.DefaultGroup));
             var batch = new CommandBatch();
             batch.Add(machine.Proposal, default);
-            batch.Add(SqlWire.Encode(new SqlRequest([new SqlStatement("CREATE TABLE loaded(x, y); INSERT INTO loaded VALUES (1, 2), (3, hex(zeroblob(3000)))")])), default);
+            batch.Add(
+                SqlWire.Encode(
+                    new SqlRequest([
+                        new SqlStatement(
+                            "CREATE TABLE loaded(x, y); INSERT INTO loaded VALUES (1, 2), (3, hex(zeroblob(3000)))"
+                        ),
+                    ])
+                ),
+                default
+            );
             await machine.ApplyAsync(batch);
             await machine.CommitAsync(new StateCommit(default, [], ReplacesRows: false));
             await machine.BackupAsync(file, vacuum: true);

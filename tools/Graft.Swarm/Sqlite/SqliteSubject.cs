@@ -12,9 +12,18 @@ internal static class SqliteSubject
 
     private static readonly string[] Questions =
     [
-        "SELECT count(*), total(id) FROM a", "SELECT id, x, y, z FROM a ORDER BY id LIMIT 5", "SELECT * FROM s ORDER BY id DESC LIMIT 3", "SELECT x, y, z FROM c ORDER BY rowid", "SELECT * FROM w ORDER BY x, y",
-        "SELECT rowid, x FROM f WHERE f MATCH 'one OR two' ORDER BY rowid LIMIT 5", "SELECT b.id, a.x FROM b JOIN a ON a.id=b.y ORDER BY b.id", "SELECT type, name FROM sqlite_master WHERE name NOT LIKE '\\_graft%' ESCAPE '\\' ORDER BY 1, 2",
-        "SELECT count(*) FROM missing", "SELECT x, length(y) FROM loaded ORDER BY x", "PRAGMA user_version", "SELECT typeof(x), count(*) FROM k GROUP BY 1 ORDER BY 1; SELECT max(rowid) FROM a",
+        "SELECT count(*), total(id) FROM a",
+        "SELECT id, x, y, z FROM a ORDER BY id LIMIT 5",
+        "SELECT * FROM s ORDER BY id DESC LIMIT 3",
+        "SELECT x, y, z FROM c ORDER BY rowid",
+        "SELECT * FROM w ORDER BY x, y",
+        "SELECT rowid, x FROM f WHERE f MATCH 'one OR two' ORDER BY rowid LIMIT 5",
+        "SELECT b.id, a.x FROM b JOIN a ON a.id=b.y ORDER BY b.id",
+        "SELECT type, name FROM sqlite_master WHERE name NOT LIKE '\\_graft%' ESCAPE '\\' ORDER BY 1, 2",
+        "SELECT count(*) FROM missing",
+        "SELECT x, length(y) FROM loaded ORDER BY x",
+        "PRAGMA user_version",
+        "SELECT typeof(x), count(*) FROM k GROUP BY 1 ORDER BY 1; SELECT max(rowid) FROM a",
     ];
 
     /// <summary>Creates the subject for one simulation, with requests of all kinds.</summary>
@@ -22,52 +31,67 @@ internal static class SqliteSubject
         Make(new SqliteRequests(upgradesFromPrevious).Draw, DrawQuery, SqliteRequests.Schema);
 
     /// <summary>Creates the subject for one simulation whose clients use interactive transactions.</summary>
-    internal static Subject Make(OpenTransactions transactions) => Make(
-        transactions.Draw,
-        OpenTransactions.DrawQuery,
-        OpenTransactions.Schema,
-        transactions.RunAsync,
-        transactions.Judge);
+    internal static Subject Make(OpenTransactions transactions) =>
+        Make(
+            transactions.Draw,
+            OpenTransactions.DrawQuery,
+            OpenTransactions.Schema,
+            transactions.RunAsync,
+            transactions.Judge
+        );
 
     private static Subject Make(
         Func<SeededRandom, ReadOnlyMemory<byte>> draw,
         Func<SeededRandom, ReadOnlyMemory<byte>> drawQuery,
         ReadOnlyMemory<byte> schema,
         Func<MultiStepClient, Task>? converse = null,
-        Func<IReadOnlyList<(ReadOnlyMemory<byte> Command, ReadOnlyMemory<byte> Answer)>, Func<string, int?>, string?>?
-            judge = null) => new(Open, draw, drawQuery)
-    {
-        Opening = [Proposal(), schema],
-        Converse = converse,
-        Validate = judge,
-        CompareEvery = 8,
-        DrawRot = DrawRot,
-        BearsDiskErrors = true,
-        CommitsEarly = static command => SqlCommandCodec.ReadOwnKind(command, out _) == SqlCommandKind.Vacuum,
-        HasGivenUp = static machine => ((SqliteStateMachine)machine).IsDiscarded,
-        Examine = ExamineAsync,
-        Essence = WithoutSteps,
-        ShowAsked = ShowAsked,
-        ShowAnswer = ShowAnswer,
-    };
+        Func<
+            IReadOnlyList<(ReadOnlyMemory<byte> Command, ReadOnlyMemory<byte> Answer)>,
+            Func<string, int?>,
+            string?
+        >? judge = null
+    ) =>
+        new(Open, draw, drawQuery)
+        {
+            Opening = [Proposal(), schema],
+            Converse = converse,
+            Validate = judge,
+            CompareEvery = 8,
+            DrawRot = DrawRot,
+            BearsDiskErrors = true,
+            CommitsEarly = static command => SqlCommandCodec.ReadOwnKind(command, out _) == SqlCommandKind.Vacuum,
+            HasGivenUp = static machine => ((SqliteStateMachine)machine).IsDiscarded,
+            Examine = ExamineAsync,
+            Essence = WithoutSteps,
+            ShowAsked = ShowAsked,
+            ShowAnswer = ShowAnswer,
+        };
 
-    internal static SqliteStateMachine Open(SimulatedMachineContext place) => new(new SqliteOptions
-    {
-        Directory = "/",
-        Disk = place.Disk,
-        Time = place.Time,
-        Inline = true,
+    internal static SqliteStateMachine Open(SimulatedMachineContext place) =>
+        new(
+            new SqliteOptions
+            {
+                Directory = "/",
+                Disk = place.Disk,
+                Time = place.Time,
+                Inline = true,
 
-        // Small, so that the WAL is checkpointed often.
-        WalBytesMax = 200_000,
-        DigestBytesPerSecond = long.MaxValue,
-    });
+                // Small, so that the WAL is checkpointed often.
+                WalBytesMax = 200_000,
+                DigestBytesPerSecond = long.MaxValue,
+            }
+        );
 
     private static ReadOnlyMemory<byte> Proposal() =>
         new SqliteStateMachine(new SqliteOptions { Directory = "/", Inline = true }).Proposal;
 
     private static ReadOnlyMemory<byte> DrawQuery(SeededRandom random) =>
-        SqlWire.Encode(new SqlQuery([new SqlStatement(Questions[random.Next(0, Questions.Length - 1)])]) { User = SqliteRequests.DrawUser(random) });
+        SqlWire.Encode(
+            new SqlQuery([new SqlStatement(Questions[random.Next(0, Questions.Length - 1)])])
+            {
+                User = SqliteRequests.DrawUser(random),
+            }
+        );
 
     private static async ValueTask<string?> ExamineAsync(IStateMachine machine)
     {
@@ -77,7 +101,8 @@ internal static class SqliteSubject
         {
             verdict = ShowAnswer(await machine.QueryAsync(question, CancellationToken.None));
         }
-        catch (SqliteException unread) when (ResultCode.Primary(unread.Code) is ResultCode.Corrupt or ResultCode.NotADatabase)
+        catch (SqliteException unread)
+            when (ResultCode.Primary(unread.Code) is ResultCode.Corrupt or ResultCode.NotADatabase)
         {
             verdict = unread.Message;
         }
@@ -105,7 +130,13 @@ internal static class SqliteSubject
             return null;
         }
 
-        long[] places = [.. Enumerable.Range(1, Math.Max(0, (bytes.Length / FixedSettings.PageSize) - 1)).Select(static page => (long)page * FixedSettings.PageSize).Where(at => bytes[at] is 2 or 5 or 10 or 13)];
+        long[] places =
+        [
+            .. Enumerable
+                .Range(1, Math.Max(0, (bytes.Length / FixedSettings.PageSize) - 1))
+                .Select(static page => (long)page * FixedSettings.PageSize)
+                .Where(at => bytes[at] is 2 or 5 or 10 or 13),
+        ];
         return places.Length == 0 ? null : places[random.Next(0, places.Length - 1)];
     }
 
@@ -143,15 +174,27 @@ internal static class SqliteSubject
     private static string ShowAnswer(ReadOnlyMemory<byte> bytes)
     {
         SqlAnswer answer = SqlWire.DecodeAnswer(bytes);
-        string text = answer.Refusal is { } refusal ? $"refused: {refusal.Message}" : string.Join(" / ", answer.Results.Select(Show));
-        return string.Create(CultureInfo.InvariantCulture, $"{(text.Length > ShownMax ? text[..ShownMax] + "..." : text)} in {answer.Steps} steps");
+        string text = answer.Refusal is { } refusal
+            ? $"refused: {refusal.Message}"
+            : string.Join(" / ", answer.Results.Select(Show));
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{(text.Length > ShownMax ? text[..ShownMax] + "..." : text)} in {answer.Steps} steps"
+        );
     }
 
-    private static string Show(SqlResult result) => result switch
-    {
-        SqlRows rows => string.Join(", ", Enumerable.Range(0, rows.Count).Select(row => string.Join('|', rows[row].ToArray()))),
-        SqlChange change => string.Create(CultureInfo.InvariantCulture, $"{change.RowsAffected} rows changed, last id {change.LastRowId}"),
-        SqlFailure failure => failure.Message,
-        _ => "",
-    };
+    private static string Show(SqlResult result) =>
+        result switch
+        {
+            SqlRows rows => string.Join(
+                ", ",
+                Enumerable.Range(0, rows.Count).Select(row => string.Join('|', rows[row].ToArray()))
+            ),
+            SqlChange change => string.Create(
+                CultureInfo.InvariantCulture,
+                $"{change.RowsAffected} rows changed, last id {change.LastRowId}"
+            ),
+            SqlFailure failure => failure.Message,
+            _ => "",
+        };
 }

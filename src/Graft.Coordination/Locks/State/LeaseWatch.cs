@@ -45,7 +45,10 @@ internal sealed class LeaseWatch(GraftGroup group, TimeProvider time)
 
                 // Pause even without owners, because other primitives may write thousands of entries per second.
                 await Task.Delay(
-                    owners.Count > 0 ? owners.Min(static owner => owner.Lease) / 20 : IdlePause, time, ended);
+                    owners.Count > 0 ? owners.Min(static owner => owner.Lease) / 20 : IdlePause,
+                    time,
+                    ended
+                );
             }
             catch (OperationCanceledException) when (ended.IsCancellationRequested)
             {
@@ -85,7 +88,9 @@ internal sealed class LeaseWatch(GraftGroup group, TimeProvider time)
             {
                 var expire = new LockCommand
                 {
-                    Operation = LockOperation.Expire, Owner = owner.Owner, Heard = owner.HeardAt,
+                    Operation = LockOperation.Expire,
+                    Owner = owner.Owner,
+                    Heard = owner.HeardAt,
                 };
                 await group.WriteAsync(expire.Encode(), new WriteOptions { IsLocalOnly = true }, ended);
             }

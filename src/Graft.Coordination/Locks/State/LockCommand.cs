@@ -76,29 +76,33 @@ internal readonly record struct LockCommand
         var from = new FieldReader(command);
         read = new LockCommand
         {
-            Operation = (LockOperation)from.Byte(), Owner = from.Unsigned(), Heard = from.Unsigned(),
+            Operation = (LockOperation)from.Byte(),
+            Owner = from.Unsigned(),
+            Heard = from.Unsigned(),
         };
         switch (read.Operation)
         {
             case LockOperation.Open:
                 read = read with { Name = from.Text(), Lease = new TimeSpan(from.Number()) };
-                return from.IsAtEnd && read.Name.Length <= LockLimits.NameLengthMax
-                    && read.Lease >= LockLimits.LeaseMin && read.Lease <= LockLimits.LeaseMax;
+                return from.IsAtEnd
+                    && read.Name.Length <= LockLimits.NameLengthMax
+                    && read.Lease >= LockLimits.LeaseMin
+                    && read.Lease <= LockLimits.LeaseMax;
             case LockOperation.Acquire:
                 read = read with
                 {
-                    Ticket = from.Unsigned(), Waits = from.Flag(), Key = new LockKey(from.Flag(), from.Text()),
+                    Ticket = from.Unsigned(),
+                    Waits = from.Flag(),
+                    Key = new LockKey(from.Flag(), from.Text()),
                 };
                 long places = from.Number();
-                bool isWithin = places is > 0 and <= LockLimits.PlacesMax
+                bool isWithin =
+                    places is > 0 and <= LockLimits.PlacesMax
                     && read.Key.Name.Length is > 0 and <= LockLimits.NameLengthMax;
                 read = read with { Places = isWithin ? (int)places : 0 };
                 return from.IsAtEnd && isWithin && read.Ticket <= long.MaxValue;
             case LockOperation.Release:
-                read = read with
-                {
-                    Ticket = from.Unsigned(), IsUnsettled = from.Flag(), KeepsHeld = from.Flag(),
-                };
+                read = read with { Ticket = from.Unsigned(), IsUnsettled = from.Flag(), KeepsHeld = from.Flag() };
                 return from.IsAtEnd && read.Ticket <= long.MaxValue;
             case LockOperation.Renew or LockOperation.Close or LockOperation.Expire:
                 return from.IsAtEnd;

@@ -15,9 +15,7 @@ internal sealed class LockPart : ICoordinationPart
     // Leases use the members' monotonic clocks (LeaseWatch), because log time is the leader's wall clock and may jump.
     public DateTimeOffset? NextDeadline => null;
 
-    public void Advance(DateTimeOffset now, FencingNumber fence)
-    {
-    }
+    public void Advance(DateTimeOffset now, FencingNumber fence) { }
 
     public bool Knows(ReadOnlySpan<byte> command) =>
         command.Length > 0 && (LockOperation)command[0] is >= LockOperation.Open and <= LockOperation.Expire;
@@ -35,15 +33,19 @@ internal sealed class LockPart : ICoordinationPart
         (ulong Id, string Name, TimeSpan Lease, ulong HeardAt, ulong Floor, long LastGrant)[] owners =
         [
             .. _table.Owners.Values.Select(static owner =>
-                (owner.Id, owner.Name, owner.Lease, owner.HeardAt, owner.TicketFloor, owner.LastGrant)),
+                (owner.Id, owner.Name, owner.Lease, owner.HeardAt, owner.TicketFloor, owner.LastGrant)
+            ),
         ];
         LockRequest[] requests = [.. _table.Owners.Values.SelectMany(static owner => owner.Requests.Values)];
         return into =>
         {
             into.Write(SnapshotVersion);
             into.Write(owners.Length);
-            foreach ((ulong id, string name, TimeSpan lease, ulong heardAt, ulong floor, long lastGrant)
-                in owners.OrderBy(static owner => owner.Id))
+            foreach (
+                (ulong id, string name, TimeSpan lease, ulong heardAt, ulong floor, long lastGrant) in owners.OrderBy(
+                    static owner => owner.Id
+                )
+            )
             {
                 into.Write(id);
                 into.Write(name);
@@ -67,28 +69,36 @@ internal sealed class LockPart : ICoordinationPart
         if (version != SnapshotVersion)
         {
             throw new InvalidDataException(
-                $"The snapshot has locks in version {version}, and this program knows {SnapshotVersion}: update it.");
+                $"The snapshot has locks in version {version}, and this program knows {SnapshotVersion}: update it."
+            );
         }
 
         for (int left = from.ReadInt32(); left > 0; left--)
         {
-            _table.Restore(new LockOwner(from.ReadUInt64(), from.ReadString(), new TimeSpan(from.ReadInt64()))
-            {
-                HeardAt = from.ReadUInt64(), TicketFloor = from.ReadUInt64(), LastGrant = from.ReadInt64(),
-            });
+            _table.Restore(
+                new LockOwner(from.ReadUInt64(), from.ReadString(), new TimeSpan(from.ReadInt64()))
+                {
+                    HeardAt = from.ReadUInt64(),
+                    TicketFloor = from.ReadUInt64(),
+                    LastGrant = from.ReadInt64(),
+                }
+            );
         }
 
         for (int left = from.ReadInt32(); left > 0; left--)
         {
-            _table.Restore(new LockRequest(
-                from.ReadUInt64(),
-                from.ReadUInt64(),
-                new LockKey(from.ReadBoolean(), from.ReadString()),
-                from.ReadInt32(),
-                from.ReadInt64(),
-                from.ReadInt64(),
-                from.ReadInt32(),
-                from.ReadInt64()));
+            _table.Restore(
+                new LockRequest(
+                    from.ReadUInt64(),
+                    from.ReadUInt64(),
+                    new LockKey(from.ReadBoolean(), from.ReadString()),
+                    from.ReadInt32(),
+                    from.ReadInt64(),
+                    from.ReadInt64(),
+                    from.ReadInt32(),
+                    from.ReadInt64()
+                )
+            );
         }
     }
 
@@ -129,7 +139,13 @@ internal sealed class LockPart : ICoordinationPart
         {
             case LockOperation.Acquire:
                 LockOutcome asked = _table.Acquire(
-                    owner, command.Ticket, command.Key, command.Places, command.Waits, at);
+                    owner,
+                    command.Ticket,
+                    command.Key,
+                    command.Places,
+                    command.Waits,
+                    at
+                );
                 return Respond(asked, owner, command.Ticket, command.Key);
             case LockOperation.Release:
                 LockKey? key = owner.Requests.GetValueOrDefault(command.Ticket)?.Key;

@@ -36,8 +36,17 @@ internal static class LockQueries
     internal static ReadOnlyMemory<byte> OwnersQuery() => NewQuery(LockQueryKind.Owners).Written;
 
     internal static ReadOnlyMemory<byte> ListQuery(string prefix, LockKey? after) =>
-        NewQuery(LockQueryKind.List).Text(prefix)
-            .Byte(after is { } key ? key.IsSemaphore ? (byte)2 : (byte)1 : (byte)0).Text(after?.Name ?? "").Written;
+        NewQuery(LockQueryKind.List)
+            .Text(prefix)
+            .Byte(
+                after is { } key
+                    ? key.IsSemaphore
+                        ? (byte)2
+                        : (byte)1
+                    : (byte)0
+            )
+            .Text(after?.Name ?? "")
+            .Written;
 
     /// <exception cref="ArgumentException">The query kind is unknown.</exception>
     internal static ReadOnlyMemory<byte> Execute(LockTable table, ReadOnlySpan<byte> question)
@@ -64,8 +73,9 @@ internal static class LockQueries
             default:
                 throw new ArgumentException(
                     "This node's program doesn't know the question about locks. If a newer program asks it, update the "
-                    + "nodes first.",
-                    nameof(question));
+                        + "nodes first.",
+                    nameof(question)
+                );
         }
 
         return to.Written;
@@ -110,7 +120,8 @@ internal static class LockQueries
                     from.Text(),
                     new FencingNumber(from.Number()),
                     (int)from.Number(),
-                    from.Time());
+                    from.Time()
+                );
             }
 
             locks.Add(new LockInfo(name, isSemaphore, ImmutableArray.Create(holders), waiting));

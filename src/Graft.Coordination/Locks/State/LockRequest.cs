@@ -12,7 +12,15 @@ namespace Graft.Coordination;
 /// <param name="Place">The zero-based slot.</param>
 /// <param name="Since">When the request was granted or queued, in ticks of log time.</param>
 internal sealed record LockRequest(
-    ulong Owner, ulong Ticket, LockKey Key, int Places, long Asked, long Fence, int Place, long Since)
+    ulong Owner,
+    ulong Ticket,
+    LockKey Key,
+    int Places,
+    long Asked,
+    long Fence,
+    int Place,
+    long Since
+)
 {
     internal bool IsHeld => Fence != 0;
 }

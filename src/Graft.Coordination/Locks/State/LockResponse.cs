@@ -10,7 +10,13 @@ namespace Graft.Coordination;
 /// </param>
 /// <param name="Since">When that holder acquired it, in ticks of log time.</param>
 internal readonly record struct LockResponse(
-    LockOutcome Outcome, ulong Owner = 0, long Fence = 0, int Place = 0, string? Holder = null, long Since = 0)
+    LockOutcome Outcome,
+    ulong Owner = 0,
+    long Fence = 0,
+    int Place = 0,
+    string? Holder = null,
+    long Since = 0
+)
 {
     internal ReadOnlyMemory<byte> Encode()
     {
@@ -40,8 +46,11 @@ internal readonly record struct LockResponse(
         {
             LockOutcome.Opened => new LockResponse(outcome, from.Unsigned()),
             LockOutcome.Held => new LockResponse(outcome, Fence: from.Number(), Place: (int)from.Number()),
-            LockOutcome.Taken when !from.IsAtEnd =>
-                new LockResponse(outcome, Holder: from.Text(), Since: from.Number()),
+            LockOutcome.Taken when !from.IsAtEnd => new LockResponse(
+                outcome,
+                Holder: from.Text(),
+                Since: from.Number()
+            ),
             _ => new LockResponse(outcome),
         };
     }

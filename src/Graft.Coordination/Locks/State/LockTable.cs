@@ -25,10 +25,13 @@ internal sealed class LockTable
     internal LockWaitQueue? Line(in LockKey key) => _lines.GetValueOrDefault(key);
 
     /// <summary>Returns the keys that have holders or waiters, sorted, starting after a given key.</summary>
-    internal IEnumerable<LockKey> KeysAfter(string prefix, LockKey? after) => _lines.Keys
-        .Where(key => key.Name.StartsWith(prefix, StringComparison.Ordinal)
-            && (after is not { } last || LockKey.Order.Compare(key, last) > 0))
-        .Order(LockKey.Order);
+    internal IEnumerable<LockKey> KeysAfter(string prefix, LockKey? after) =>
+        _lines
+            .Keys.Where(key =>
+                key.Name.StartsWith(prefix, StringComparison.Ordinal)
+                && (after is not { } last || LockKey.Order.Compare(key, last) > 0)
+            )
+            .Order(LockKey.Order);
 
     /// <summary>Opens a session, which holds nothing yet.</summary>
     /// <param name="name">The display name.</param>
@@ -80,7 +83,13 @@ internal sealed class LockTable
 
     /// <summary>Requests a lock. Repeating a request returns its current state.</summary>
     internal LockOutcome Acquire(
-        LockOwner owner, ulong ticket, in LockKey key, int places, bool waits, in LockApplyContext at)
+        LockOwner owner,
+        ulong ticket,
+        in LockKey key,
+        int places,
+        bool waits,
+        in LockApplyContext at
+    )
     {
         if (owner.Requests.TryGetValue(ticket, out LockRequest? known))
         {
@@ -123,7 +132,12 @@ internal sealed class LockTable
     /// <param name="keepsHeld">Whether to cancel only a wait, and keep the lock if it has already been granted.</param>
     /// <param name="at">The command's context.</param>
     internal LockOutcome Release(
-        LockOwner owner, ulong ticket, bool isUnsettled, bool keepsHeld, in LockApplyContext at)
+        LockOwner owner,
+        ulong ticket,
+        bool isUnsettled,
+        bool keepsHeld,
+        in LockApplyContext at
+    )
     {
         bool isKnown = owner.Requests.TryGetValue(ticket, out LockRequest? request);
         if (isKnown && request!.IsHeld && keepsHeld)

@@ -7,8 +7,9 @@ internal sealed class LockWaitQueue
     private readonly List<LockRequest> _held = [];
 
     // Sorted by request order.
-    private readonly SortedSet<LockRequest> _waiting =
-        new(Comparer<LockRequest>.Create(static (left, right) => left.Asked.CompareTo(right.Asked)));
+    private readonly SortedSet<LockRequest> _waiting = new(
+        Comparer<LockRequest>.Create(static (left, right) => left.Asked.CompareTo(right.Asked))
+    );
 
     internal IReadOnlyList<LockRequest> Held => _held;
 

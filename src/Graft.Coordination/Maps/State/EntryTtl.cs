@@ -17,7 +17,9 @@ internal readonly record struct EntryTtl(long After, long Until, long Sliding)
         }
 
         long until = Math.Min(
-            After == 0 ? MapExpiry.Never : MapExpiry.Add(now, After), Until == 0 ? MapExpiry.Never : Until);
+            After == 0 ? MapExpiry.Never : MapExpiry.Add(now, After),
+            Until == 0 ? MapExpiry.Never : Until
+        );
         long at = Sliding == 0 ? until : Math.Min(until, MapExpiry.Add(now, Sliding));
         return new MapExpiry(at, until, Sliding, version);
     }

@@ -40,25 +40,32 @@ internal sealed class MapEntry
 /// <summary>Comparers for entries. Each is a total order, so that all nodes pick the same entry first.</summary>
 internal static class MapOrder
 {
-    internal static readonly IComparer<MapEntry> Key =
-        Comparer<MapEntry>.Create(static (a, b) => a.Key.SequenceCompareTo(b.Key));
+    internal static readonly IComparer<MapEntry> Key = Comparer<MapEntry>.Create(
+        static (a, b) => a.Key.SequenceCompareTo(b.Key)
+    );
 
     /// <summary>Least recently set or refreshed first.</summary>
-    internal static readonly IComparer<MapEntry> Use = Comparer<MapEntry>.Create(static (a, b) =>
-    {
-        int order = (a.Expiry?.Used ?? a.Version).CompareTo(b.Expiry?.Used ?? b.Version);
-        return order == 0 ? a.Key.SequenceCompareTo(b.Key) : order;
-    });
+    internal static readonly IComparer<MapEntry> Use = Comparer<MapEntry>.Create(
+        static (a, b) =>
+        {
+            int order = (a.Expiry?.Used ?? a.Version).CompareTo(b.Expiry?.Used ?? b.Version);
+            return order == 0 ? a.Key.SequenceCompareTo(b.Key) : order;
+        }
+    );
 
     /// <summary>
     /// Earliest expiration first. Entries with the same version are in the same map, because a command changes only one
     /// map.
     /// </summary>
-    internal static readonly IComparer<(MapEntry Entry, MapState Map)> Expiry =
-        Comparer<(MapEntry Entry, MapState Map)>.Create(static (a, b) =>
+    internal static readonly IComparer<(MapEntry Entry, MapState Map)> Expiry = Comparer<(
+        MapEntry Entry,
+        MapState Map
+    )>.Create(
+        static (a, b) =>
         {
             int order = a.Entry.Expiry!.At.CompareTo(b.Entry.Expiry!.At);
             order = order == 0 ? a.Entry.Version.CompareTo(b.Entry.Version) : order;
             return order == 0 ? a.Entry.Key.SequenceCompareTo(b.Entry.Key) : order;
-        });
+        }
+    );
 }

@@ -98,7 +98,8 @@ internal sealed class MapPart : ICoordinationPart
         if (format != Format)
         {
             throw new InvalidDataException(
-                $"This snapshot has maps in format {format}, and this program reads format {Format}: update it.");
+                $"This snapshot has maps in format {format}, and this program reads format {Format}: update it."
+            );
         }
 
         (_now, _last) = (from.ReadInt64(), from.ReadInt64());
@@ -256,8 +257,12 @@ internal sealed class MapPart : ICoordinationPart
         {
             ReadOnlySpan<byte> key = reader.Bytes();
             long age = reader.Number();
-            if (isKnown && map!.Find(key) is { } entry && !entry.IsExpired(_now)
-                && entry.Expiry?.Refresh(_now, age, _last) is { } refreshed)
+            if (
+                isKnown
+                && map!.Find(key) is { } entry
+                && !entry.IsExpired(_now)
+                && entry.Expiry?.Refresh(_now, age, _last) is { } refreshed
+            )
             {
                 Put(map, new MapEntry(entry, refreshed), entry);
                 found++;

@@ -4,7 +4,9 @@ namespace Graft.Coordination;
 internal static class MapQueries
 {
     /// <summary>Markers in a list response: another entry follows, the list has ended, or the page is full.</summary>
-    internal const byte Next = 1, End = 0, More = 2;
+    internal const byte Next = 1,
+        End = 0,
+        More = 2;
 
     /// <summary>A response with several entries ends once it exceeds this size.</summary>
     internal const int PageBytes = 256 << 10;
@@ -22,7 +24,12 @@ internal static class MapQueries
 
     /// <exception cref="InvalidDataException">This version doesn't recognize the query.</exception>
     internal static ReadOnlyMemory<byte> Execute(
-        ReadOnlySpan<byte> query, SortedDictionary<string, MapState> maps, long now, long last, long forgotten)
+        ReadOnlySpan<byte> query,
+        SortedDictionary<string, MapState> maps,
+        long now,
+        long last,
+        long forgotten
+    )
     {
         var reader = new FieldReader(query);
         var kind = (MapQueryKind)reader.Byte();
@@ -34,7 +41,8 @@ internal static class MapQueries
             MapQueryKind.Count => new FieldWriter(10).Number(CountOf(map, reader.Bytes())).Written,
             MapQueryKind.Changes => ExecuteChanges(map, reader.Bytes(), reader.Number(), last, forgotten),
             _ => throw new InvalidDataException(
-                $"This node's program doesn't know question {(byte)kind} about dictionaries: update it."),
+                $"This node's program doesn't know question {(byte)kind} about dictionaries: update it."
+            ),
         };
     }
 
@@ -54,7 +62,12 @@ internal static class MapQueries
     }
 
     private static ReadOnlyMemory<byte> ExecuteList(
-        MapState? map, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> after, long now, long last)
+        MapState? map,
+        ReadOnlySpan<byte> prefix,
+        ReadOnlySpan<byte> after,
+        long now,
+        long last
+    )
     {
         FieldWriter answer = new FieldWriter(1024).Number(last);
         if (map is null)
@@ -98,7 +111,12 @@ internal static class MapQueries
     }
 
     private static ReadOnlyMemory<byte> ExecuteChanges(
-        MapState? map, ReadOnlySpan<byte> prefix, long after, long last, long forgotten)
+        MapState? map,
+        ReadOnlySpan<byte> prefix,
+        long after,
+        long last,
+        long forgotten
+    )
     {
         bool isWhole = after <= last && after >= (map?.History.From ?? forgotten);
         var answer = new FieldWriter(256);
@@ -129,7 +147,10 @@ internal static class MapQueries
     }
 
     private static void WriteEntry(FieldWriter answer, MapEntry entry) =>
-        answer.Number(entry.Version).Number(entry.Expiry?.At ?? MapExpiry.Never).Number(entry.Expiry?.Sliding ?? 0)
+        answer
+            .Number(entry.Version)
+            .Number(entry.Expiry?.At ?? MapExpiry.Never)
+            .Number(entry.Expiry?.Sliding ?? 0)
             .Bytes(entry.Value);
 }
 

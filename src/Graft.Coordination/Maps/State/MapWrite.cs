@@ -30,9 +30,15 @@ internal sealed class MapWrite
     {
         ReadOnlySpan<byte> changes = _changes.Written.Span;
         return new FieldWriter(changes.Length + map.Length + 64)
-            .Byte(MapPart.KindOfMaps).Byte((byte)MapCommandKind.Write).Text(map)
-            .Number(limits.Entries).Number(limits.Bytes).Flag(limits.Evicts)
-            .Number(Count).Bytes(changes).Written;
+            .Byte(MapPart.KindOfMaps)
+            .Byte((byte)MapCommandKind.Write)
+            .Text(map)
+            .Number(limits.Entries)
+            .Number(limits.Bytes)
+            .Flag(limits.Evicts)
+            .Number(Count)
+            .Bytes(changes)
+            .Written;
     }
 
     private void Begin(MapChangeForm form, string key, long? version)
@@ -60,7 +66,10 @@ internal static class MapRefresh
     internal static ReadOnlyMemory<byte> Encode(string map, IReadOnlyCollection<(string Key, TimeSpan Age)> used)
     {
         FieldWriter command = new FieldWriter(used.Count * 48)
-            .Byte(MapPart.KindOfMaps).Byte((byte)MapCommandKind.Refresh).Text(map).Number(used.Count);
+            .Byte(MapPart.KindOfMaps)
+            .Byte((byte)MapCommandKind.Refresh)
+            .Text(map)
+            .Number(used.Count);
         foreach ((string key, TimeSpan age) in used)
         {
             command.Text(key).Number(Math.Max(0, age.Ticks));

@@ -13,15 +13,32 @@ namespace Graft.Coordination;
 /// <param name="Failure">The error of the last finished run, or null if it succeeded.</param>
 /// <param name="Node">The node on which it ran.</param>
 internal sealed record JobState(
-    string Times, DateTimeOffset Since, DateTimeOffset Due, int Missed, FencingNumber Fence, DateTimeOffset Began,
-    DateTimeOffset? Ended, string? Failure, ulong Node)
+    string Times,
+    DateTimeOffset Since,
+    DateTimeOffset Due,
+    int Missed,
+    FencingNumber Fence,
+    DateTimeOffset Began,
+    DateTimeOffset? Ended,
+    string? Failure,
+    ulong Node
+)
 {
     /// <summary>Whether the log records a run that has started but not finished.</summary>
     internal bool IsRunning => Fence != default && Ended is null;
 
-    internal static JobState Read(ref FieldReader from) => new(
-        from.Text(), from.Time(), from.Time(), from.Count(int.MaxValue), new FencingNumber(from.Number()),
-        from.Time(), from.Flag() ? from.Time() : null, from.Flag() ? from.Text() : null, from.Unsigned());
+    internal static JobState Read(ref FieldReader from) =>
+        new(
+            from.Text(),
+            from.Time(),
+            from.Time(),
+            from.Count(int.MaxValue),
+            new FencingNumber(from.Number()),
+            from.Time(),
+            from.Flag() ? from.Time() : null,
+            from.Flag() ? from.Text() : null,
+            from.Unsigned()
+        );
 
     internal void Write(FieldWriter into)
     {

@@ -13,8 +13,14 @@ namespace Graft.Coordination;
 /// <param name="Missed">The number of missed occurrences that the run also covers.</param>
 /// <param name="Node">The node that runs the job.</param>
 internal sealed record ScheduleCommand(
-    ScheduleStep Step, FencingNumber Term, string Job, string Text = "", DateTimeOffset Due = default, int Missed = 0,
-    ulong Node = 0)
+    ScheduleStep Step,
+    FencingNumber Term,
+    string Job,
+    string Text = "",
+    DateTimeOffset Due = default,
+    int Missed = 0,
+    ulong Node = 0
+)
 {
     /// <summary>The maximum length of a stored error text.</summary>
     internal const int TextMax = 1000;
@@ -27,8 +33,14 @@ internal sealed record ScheduleCommand(
         {
             var from = new FieldReader(command);
             var read = new ScheduleCommand(
-                (ScheduleStep)from.Byte(), new FencingNumber(from.Number()), from.Text(), from.Text(), from.Time(),
-                from.Count(int.MaxValue), from.Unsigned());
+                (ScheduleStep)from.Byte(),
+                new FencingNumber(from.Number()),
+                from.Text(),
+                from.Text(),
+                from.Time(),
+                from.Count(int.MaxValue),
+                from.Unsigned()
+            );
             return from.IsAtEnd && read.Step is >= ScheduleStep.Defined and <= ScheduleStep.Ended ? read : null;
         }
         catch (InvalidDataException)
@@ -38,9 +50,17 @@ internal sealed record ScheduleCommand(
     }
 
     /// <summary>Encodes the command, including the part's kind byte.</summary>
-    internal ReadOnlyMemory<byte> Encode() => new FieldWriter()
-        .Byte(Kind).Byte((byte)Step).Number(Term.Value).Text(Job).Text(Text).Time(Due).Number(Missed).Number(Node)
-        .Written;
+    internal ReadOnlyMemory<byte> Encode() =>
+        new FieldWriter()
+            .Byte(Kind)
+            .Byte((byte)Step)
+            .Number(Term.Value)
+            .Text(Job)
+            .Text(Text)
+            .Time(Due)
+            .Number(Missed)
+            .Number(Node)
+            .Written;
 }
 
 /// <summary>An event in a job's lifecycle. The numeric values are stored in the log.</summary>

@@ -11,8 +11,9 @@ internal sealed class SchedulePart : ICoordinationPart
     private const byte Version = 1;
 
     // Sorted by name, so that every node writes the same snapshot.
-    private ImmutableSortedDictionary<string, JobState> _jobs =
-        ImmutableSortedDictionary.Create<string, JobState>(StringComparer.Ordinal);
+    private ImmutableSortedDictionary<string, JobState> _jobs = ImmutableSortedDictionary.Create<string, JobState>(
+        StringComparer.Ordinal
+    );
 
     // The fencing token of the newest scheduler that has written.
     private FencingNumber _term;
@@ -41,9 +42,7 @@ internal sealed class SchedulePart : ICoordinationPart
         return jobs;
     }
 
-    public void Advance(DateTimeOffset now, FencingNumber fence)
-    {
-    }
+    public void Advance(DateTimeOffset now, FencingNumber fence) { }
 
     public bool Knows(ReadOnlySpan<byte> command) => ScheduleCommand.TryRead(command) is not null;
 
@@ -97,7 +96,8 @@ internal sealed class SchedulePart : ICoordinationPart
         if (version != Version)
         {
             throw new InvalidDataException(
-                $"The state of the schedule has version {version}, and this program knows {Version}: update it.");
+                $"The state of the schedule has version {version}, and this program knows {Version}: update it."
+            );
         }
 
         _term = new FencingNumber(from.ReadInt64());
@@ -118,16 +118,33 @@ internal sealed class SchedulePart : ICoordinationPart
         JobState? job = _jobs.GetValueOrDefault(said.Job);
         return said.Step switch
         {
-            ScheduleStep.Defined when job is null =>
-                new JobState(said.Text, now, default, 0, default, default, null, null, 0),
+            ScheduleStep.Defined when job is null => new JobState(
+                said.Text,
+                now,
+                default,
+                0,
+                default,
+                default,
+                null,
+                null,
+                0
+            ),
             ScheduleStep.Defined => job!.Times == said.Text ? job : job with { Times = said.Text, Since = now },
             _ when job is null => null,
             ScheduleStep.Began => job with
             {
-                Due = said.Due, Missed = said.Missed, Fence = fence, Began = now, Ended = null, Node = said.Node,
+                Due = said.Due,
+                Missed = said.Missed,
+                Fence = fence,
+                Began = now,
+                Ended = null,
+                Node = said.Node,
             },
-            ScheduleStep.Ended when job.IsRunning =>
-                job with { Ended = now, Failure = said.Text.Length > 0 ? said.Text : null },
+            ScheduleStep.Ended when job.IsRunning => job with
+            {
+                Ended = now,
+                Failure = said.Text.Length > 0 ? said.Text : null,
+            },
             ScheduleStep.Ended => job,
             _ => null,
         };

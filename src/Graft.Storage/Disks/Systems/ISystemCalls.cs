@@ -27,9 +27,7 @@ internal unsafe interface ISystemCalls
     /// Starts writeback, or does nothing if the system has no such call. Must not consume an error that
     /// <see cref="Flush"/> would report.
     /// </summary>
-    void BeginFlush(SafeFileHandle handle, long offset, long length)
-    {
-    }
+    void BeginFlush(SafeFileHandle handle, long offset, long length) { }
 
     SystemResult Flush(SafeFileHandle handle);
 

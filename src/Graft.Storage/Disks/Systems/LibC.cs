@@ -18,7 +18,17 @@ internal static unsafe partial class LibC
     /// arguments fill the registers so that the mode is passed on the stack.
     /// </summary>
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    internal static partial int OpenAppleArm(string path, int flags, nint r2, nint r3, nint r4, nint r5, nint r6, nint r7, nint mode);
+    internal static partial int OpenAppleArm(
+        string path,
+        int flags,
+        nint r2,
+        nint r3,
+        nint r4,
+        nint r5,
+        nint r6,
+        nint r7,
+        nint mode
+    );
 
     [LibraryImport("libc", EntryPoint = "pread", SetLastError = true)]
     internal static partial nint Read(SafeFileHandle handle, byte* buffer, nuint length, long offset);

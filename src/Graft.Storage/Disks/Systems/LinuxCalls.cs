@@ -18,7 +18,9 @@ internal sealed class LinuxCalls : UnixCalls
 
     // Arm and PowerPC define their own value (asm/fcntl.h). The other architectures use the generic one.
     private protected override int DirectoryFlag { get; } =
-        RuntimeInformation.ProcessArchitecture is Architecture.Arm64 or Architecture.Arm or Architecture.Ppc64le ? 0x4000 : 0x10000;
+        RuntimeInformation.ProcessArchitecture is Architecture.Arm64 or Architecture.Arm or Architecture.Ppc64le
+            ? 0x4000
+            : 0x10000;
 
     private protected override int CloseOnExecFlag => 0x80000;
 

@@ -32,9 +32,10 @@ internal sealed class MacCalls : UnixCalls
 
     public override SystemResult FlushDirectory(SafeFileHandle handle) => Result(LibC.Control(handle, F_FULLFSYNC));
 
-    public override string Describe(int error) => error is ENOTSUP or ENOTTY
-        ? $"{base.Describe(error)}. If this was a flush: the file system has no F_FULLFSYNC, and without it nothing is durable there"
-        : base.Describe(error);
+    public override string Describe(int error) =>
+        error is ENOTSUP or ENOTTY
+            ? $"{base.Describe(error)}. If this was a flush: the file system has no F_FULLFSYNC, and without it nothing is durable there"
+            : base.Describe(error);
 
     private protected override long Open(string path, int flags) =>
         RuntimeInformation.ProcessArchitecture == Architecture.Arm64

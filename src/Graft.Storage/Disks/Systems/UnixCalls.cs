@@ -56,7 +56,9 @@ internal abstract unsafe class UnixCalls : ISystemCalls
     public SystemResult Open(string path, SystemOpen how, out SafeFileHandle handle)
     {
         SystemResult opened = Result(Open(path, CloseOnExecFlag | Flags(how)));
-        handle = opened.Failed ? new SafeFileHandle() : new SafeFileHandle(checked((nint)opened.Value), ownsHandle: true);
+        handle = opened.Failed
+            ? new SafeFileHandle()
+            : new SafeFileHandle(checked((nint)opened.Value), ownsHandle: true);
         return opened;
     }
 
@@ -64,13 +66,13 @@ internal abstract unsafe class UnixCalls : ISystemCalls
         Result(LibC.Read(handle, buffer, (nuint)length, offset));
 
     public SystemResult Write(SafeFileHandle handle, IoVector* pieces, int count, long offset) =>
-        Result(count == 1
-            ? LibC.Write(handle, pieces->Start, pieces->Length, offset)
-            : LibC.WriteVector(handle, pieces, count, offset));
+        Result(
+            count == 1
+                ? LibC.Write(handle, pieces->Start, pieces->Length, offset)
+                : LibC.WriteVector(handle, pieces, count, offset)
+        );
 
-    public virtual void BeginFlush(SafeFileHandle handle, long offset, long length)
-    {
-    }
+    public virtual void BeginFlush(SafeFileHandle handle, long offset, long length) { }
 
     public abstract SystemResult Flush(SafeFileHandle handle);
 
@@ -87,7 +89,8 @@ internal abstract unsafe class UnixCalls : ISystemCalls
     public SystemResult Unlock(SafeFileHandle handle) => Result(LibC.Lock(handle, LOCK_UN));
 
     // /dev/null doesn't support fsync: the call fails with EINVAL on Linux, and F_FULLFSYNC with ENOTTY on macOS.
-    public SystemResult OpenUnflushable(string file, out SafeFileHandle handle) => Open("/dev/null", SystemOpen.ReadWrite, out handle);
+    public SystemResult OpenUnflushable(string file, out SafeFileHandle handle) =>
+        Open("/dev/null", SystemOpen.ReadWrite, out handle);
 
     public SystemResult Exists(string path) => Result(LibC.Access(path, F_OK));
 
@@ -127,12 +130,13 @@ internal abstract unsafe class UnixCalls : ISystemCalls
     private protected static SystemResult Result(long value) =>
         value < 0 ? new SystemResult(value, Marshal.GetLastPInvokeError()) : new SystemResult(value, 0);
 
-    private int Flags(SystemOpen how) => how switch
-    {
-        SystemOpen.Read => O_RDONLY,
-        SystemOpen.ReadWrite => O_RDWR,
-        SystemOpen.Create => O_RDWR | CreateFlag | ExclusiveFlag,
-        SystemOpen.Lock => O_RDWR | CreateFlag,
-        SystemOpen.Directory => O_RDONLY | DirectoryFlag,
-    };
+    private int Flags(SystemOpen how) =>
+        how switch
+        {
+            SystemOpen.Read => O_RDONLY,
+            SystemOpen.ReadWrite => O_RDWR,
+            SystemOpen.Create => O_RDWR | CreateFlag | ExclusiveFlag,
+            SystemOpen.Lock => O_RDWR | CreateFlag,
+            SystemOpen.Directory => O_RDONLY | DirectoryFlag,
+        };
 }

@@ -74,7 +74,10 @@ internal sealed unsafe class WindowsCalls : ISystemCalls
     {
         WindowsOverlapped at = At(offset);
         uint written = 0;
-        return Result(Kernel32.Write(handle, pieces->Start, (uint)pieces->Length, &written, &at)) with { Value = written };
+        return Result(Kernel32.Write(handle, pieces->Start, (uint)pieces->Length, &written, &at)) with
+        {
+            Value = written,
+        };
     }
 
     public SystemResult Flush(SafeFileHandle handle) => Result(Kernel32.Flush(handle));
@@ -102,7 +105,8 @@ internal sealed unsafe class WindowsCalls : ISystemCalls
     public SystemResult Unlock(SafeFileHandle handle) => default;
 
     // FlushFileBuffers requires write access.
-    public SystemResult OpenUnflushable(string file, out SafeFileHandle handle) => Open(file, SystemOpen.Read, out handle);
+    public SystemResult OpenUnflushable(string file, out SafeFileHandle handle) =>
+        Open(file, SystemOpen.Read, out handle);
 
     public SystemResult Exists(string path) => Result(Kernel32.Attributes(Long(path)) == uint.MaxValue ? 0 : 1);
 
@@ -117,25 +121,23 @@ internal sealed unsafe class WindowsCalls : ISystemCalls
 
     public bool HasNoFlush(int error) => false;
 
-    public DiskError Classify(int error) => error switch
-    {
-        ERROR_DISK_FULL or ERROR_HANDLE_DISK_FULL or ERROR_DISK_QUOTA_EXCEEDED => DiskError.NoSpace,
-        ERROR_FILE_NOT_FOUND or ERROR_PATH_NOT_FOUND => DiskError.NotFound,
-        ERROR_FILE_EXISTS or ERROR_ALREADY_EXISTS => DiskError.Exists,
-        ERROR_ACCESS_DENIED or ERROR_WRITE_PROTECT or ERROR_SHARING_VIOLATION => DiskError.Denied,
-        ERROR_LOCK_VIOLATION => DiskError.Locked,
-        _ => DiskError.Failed,
-    };
+    public DiskError Classify(int error) =>
+        error switch
+        {
+            ERROR_DISK_FULL or ERROR_HANDLE_DISK_FULL or ERROR_DISK_QUOTA_EXCEEDED => DiskError.NoSpace,
+            ERROR_FILE_NOT_FOUND or ERROR_PATH_NOT_FOUND => DiskError.NotFound,
+            ERROR_FILE_EXISTS or ERROR_ALREADY_EXISTS => DiskError.Exists,
+            ERROR_ACCESS_DENIED or ERROR_WRITE_PROTECT or ERROR_SHARING_VIOLATION => DiskError.Denied,
+            ERROR_LOCK_VIOLATION => DiskError.Locked,
+            _ => DiskError.Failed,
+        };
 
     public string Describe(int error) => $"{Marshal.GetPInvokeErrorMessage(error)} (error {error})";
 
     private static SystemResult Result(int succeeded) => new(0, succeeded != 0 ? 0 : Marshal.GetLastPInvokeError());
 
-    private static WindowsOverlapped At(long offset) => new()
-    {
-        OffsetLow = unchecked((uint)offset),
-        OffsetHigh = (uint)(offset >> 32),
-    };
+    private static WindowsOverlapped At(long offset) =>
+        new() { OffsetLow = unchecked((uint)offset), OffsetHigh = (uint)(offset >> 32) };
 
     // Without the prefix, paths are limited to 260 characters.
     private static string Long(string path) => path.StartsWith(@"\\", StringComparison.Ordinal) ? path : @"\\?\" + path;

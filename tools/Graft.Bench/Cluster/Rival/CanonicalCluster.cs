@@ -28,7 +28,12 @@ internal sealed class CanonicalCluster : IMeasuredCluster
     /// <param name="cancellation">Cancels the start and kills any started servers.</param>
     /// <exception cref="IOException">No leader was elected.</exception>
     internal static async Task<IMeasuredCluster> StartAsync(
-        string script, int nodes, bool isTogether, string root, CancellationToken cancellation)
+        string script,
+        int nodes,
+        bool isTogether,
+        string root,
+        CancellationToken cancellation
+    )
     {
         var cluster = new CanonicalCluster(isTogether);
         try
@@ -50,11 +55,14 @@ internal sealed class CanonicalCluster : IMeasuredCluster
             using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             patience.CancelAfter(Patience);
             Task<string?>[] said =
-                [.. cluster._servers.Select(server => server.StandardOutput.ReadLineAsync(patience.Token).AsTask())];
+            [
+                .. cluster._servers.Select(server => server.StandardOutput.ReadLineAsync(patience.Token).AsTask()),
+            ];
             Task<string?> first = await Task.WhenAny(said);
-            cluster._leader = await first == Leads
-                ? cluster._servers[Array.IndexOf(said, first)]
-                : throw new IOException("A server of canonical/raft has ended.");
+            cluster._leader =
+                await first == Leads
+                    ? cluster._servers[Array.IndexOf(said, first)]
+                    : throw new IOException("A server of canonical/raft has ended.");
             return cluster;
         }
         catch (Exception failure)
@@ -72,9 +80,15 @@ internal sealed class CanonicalCluster : IMeasuredCluster
     public Task<LoadResult> LoadAsync(ClusterLoad load, Func<Task> edge, CancellationToken cancellation) =>
         load is { IsInside: true, Read: null }
             ? load.Order.GiveAsync(
-                _leader!.StandardInput, _leader.StandardOutput, _isTogether ? " together" : "", edge, cancellation)
+                _leader!.StandardInput,
+                _leader.StandardOutput,
+                _isTogether ? " together" : "",
+                edge,
+                cancellation
+            )
             : throw new BenchmarkFailedException(
-                "canonical/raft is a library that writes: --inside compares with it, without --read.");
+                "canonical/raft is a library that writes: --inside compares with it, without --read."
+            );
 
     public async ValueTask DisposeAsync()
     {

@@ -30,11 +30,16 @@ internal sealed class EtcdCaller : IMeasuredCaller
     {
         byte[] value = new byte[_size];
         value.AsSpan().Fill(unchecked((byte)++_number));
-        byte[] put = EtcdConnection.Frame(new PutRequest { Key = _key, Value = UnsafeByteOperations.UnsafeWrap(value) });
+        byte[] put = EtcdConnection.Frame(
+            new PutRequest { Key = _key, Value = UnsafeByteOperations.UnsafeWrap(value) }
+        );
         return CallAsync(_member.Put, put, PutResponse.Parser, static _ => true);
     }
 
-    public Task<CallEnd> ReadAsync() => CallAsync(_member.Range, _read, RangeResponse.Parser, answer => answer.Kvs.Count == 1 && answer.Kvs[0].Value.Length == _size);
+    public Task<CallEnd> ReadAsync() =>
+        CallAsync(_member.Range, _read, RangeResponse.Parser, answer =>
+            answer.Kvs.Count == 1 && answer.Kvs[0].Value.Length == _size
+        );
 
     private async Task<CallEnd> CallAsync<T>(Uri method, byte[] frame, MessageParser<T> parser, Func<T, bool> isRight)
         where T : IMessage<T>
@@ -42,7 +47,9 @@ internal sealed class EtcdCaller : IMeasuredCaller
         try
         {
             T answer = await _member.CallAsync(method, frame, parser, CancellationToken.None).WaitAsync(Timeout);
-            return isRight(answer) ? new CallEnd(CallOutcome.Done, default, "") : new CallEnd(CallOutcome.Rejected, default, "The key isn't there.");
+            return isRight(answer)
+                ? new CallEnd(CallOutcome.Done, default, "")
+                : new CallEnd(CallOutcome.Rejected, default, "The key isn't there.");
         }
         catch (EtcdCallException error)
         {

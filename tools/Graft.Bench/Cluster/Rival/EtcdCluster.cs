@@ -22,27 +22,57 @@ internal sealed class EtcdCluster : IMeasuredCluster
     /// <param name="cancellation">Cancels the start and stops any started members.</param>
     /// <exception cref="IOException">A member didn't start.</exception>
     /// <exception cref="BenchmarkFailedException">No leader was elected.</exception>
-    internal static async Task<IMeasuredCluster> StartAsync(string script, int nodes, string root, CancellationToken cancellation)
+    internal static async Task<IMeasuredCluster> StartAsync(
+        string script,
+        int nodes,
+        string root,
+        CancellationToken cancellation
+    )
     {
         // Two ports per member: one for peers and one for clients.
         int[] ports = FreePorts.Find(nodes * 2);
-        string members = string.Join(',', Enumerable.Range(0, nodes).Select(each => $"member{each}=http://127.0.0.1:{ports[each * 2]}"));
+        string members = string.Join(
+            ',',
+            Enumerable.Range(0, nodes).Select(each => $"member{each}=http://127.0.0.1:{ports[each * 2]}")
+        );
         var cluster = new EtcdCluster();
         try
         {
             for (int each = 0; each < nodes; each++)
             {
-                (string peers, string clients) = ($"http://127.0.0.1:{ports[each * 2]}", $"http://127.0.0.1:{ports[(each * 2) + 1]}");
+                (string peers, string clients) = (
+                    $"http://127.0.0.1:{ports[each * 2]}",
+                    $"http://127.0.0.1:{ports[(each * 2) + 1]}"
+                );
                 string[] options =
                 [
-                    "--name", $"member{each}", "--data-dir", Path.Join(root, $"member{each}"),
-                    "--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers,
-                    "--listen-client-urls", clients, "--advertise-client-urls", clients,
-                    "--initial-cluster", members, "--initial-cluster-state", "new", "--initial-cluster-token", Path.GetFileName(root),
-                    "--logger", "zap", "--log-outputs", "stderr", "--log-level", "error",
-
+                    "--name",
+                    $"member{each}",
+                    "--data-dir",
+                    Path.Join(root, $"member{each}"),
+                    "--listen-peer-urls",
+                    peers,
+                    "--initial-advertise-peer-urls",
+                    peers,
+                    "--listen-client-urls",
+                    clients,
+                    "--advertise-client-urls",
+                    clients,
+                    "--initial-cluster",
+                    members,
+                    "--initial-cluster-state",
+                    "new",
+                    "--initial-cluster-token",
+                    Path.GetFileName(root),
+                    "--logger",
+                    "zap",
+                    "--log-outputs",
+                    "stderr",
+                    "--log-level",
+                    "error",
                     // The default quota of 2 GiB fills up after ten minutes of 256-byte writes.
-                    "--quota-backend-bytes", (8L << 30).ToString(CultureInfo.InvariantCulture),
+                    "--quota-backend-bytes",
+                    (8L << 30).ToString(CultureInfo.InvariantCulture),
                 ];
                 cluster._members.Add(await EtcdMember.StartAsync(script, ports[(each * 2) + 1], options, cancellation));
             }
@@ -66,14 +96,19 @@ internal sealed class EtcdCluster : IMeasuredCluster
             : (long)double.Parse(metrics[(at + Flushes.Length)..].Split('\n')[0], CultureInfo.InvariantCulture);
     }
 
-    public Task<LoadResult> LoadAsync(ClusterLoad load, Func<Task> edge, CancellationToken cancellation) => load switch
-    {
-        { IsInside: true } => throw new BenchmarkFailedException("etcd is a server: nobody can call it from within its process."),
-        { Read: "lease" } => throw new BenchmarkFailedException("etcd has no reads by lease."),
-        _ => new OutsideLoad(
-            load,
-            each => new EtcdCaller((ulong)each + 1, _members[load.IsSpread ? each % _members.Count : _leader].Connection, load)).RunAsync(edge, cancellation),
-    };
+    public Task<LoadResult> LoadAsync(ClusterLoad load, Func<Task> edge, CancellationToken cancellation) =>
+        load switch
+        {
+            { IsInside: true } => throw new BenchmarkFailedException(
+                "etcd is a server: nobody can call it from within its process."
+            ),
+            { Read: "lease" } => throw new BenchmarkFailedException("etcd has no reads by lease."),
+            _ => new OutsideLoad(load, each => new EtcdCaller(
+                (ulong)each + 1,
+                _members[load.IsSpread ? each % _members.Count : _leader].Connection,
+                load
+            )).RunAsync(edge, cancellation),
+        };
 
     public async ValueTask DisposeAsync()
     {
@@ -110,7 +145,12 @@ internal sealed class EtcdCluster : IMeasuredCluster
     {
         try
         {
-            return await member.Connection.CallAsync(member.Connection.Status, Ask, StatusResponse.Parser, cancellation);
+            return await member.Connection.CallAsync(
+                member.Connection.Status,
+                Ask,
+                StatusResponse.Parser,
+                cancellation
+            );
         }
         catch (Exception starting) when (starting is HttpRequestException or EtcdCallException or IOException)
         {

@@ -15,14 +15,16 @@ internal sealed class EtcdConnection(int port) : IDisposable
 
     // Shared by all clients, like the connections to Graft nodes. SocketsHttpHandler opens a second connection only at
     // the server's stream limit.
-    private readonly HttpMessageInvoker _http = new(new SocketsHttpHandler
-    {
-        EnableMultipleHttp2Connections = true,
-        UseProxy = false,
-        UseCookies = false,
-        AllowAutoRedirect = false,
-        ActivityHeadersPropagator = null,
-    });
+    private readonly HttpMessageInvoker _http = new(
+        new SocketsHttpHandler
+        {
+            EnableMultipleHttp2Connections = true,
+            UseProxy = false,
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            ActivityHeadersPropagator = null,
+        }
+    );
 
     internal Uri Put { get; } = new($"http://127.0.0.1:{port}/etcdserverpb.KV/Put");
 
@@ -45,7 +47,12 @@ internal sealed class EtcdConnection(int port) : IDisposable
     /// <param name="cancellation">Cancels the call.</param>
     /// <exception cref="EtcdCallException">The server returned an error.</exception>
     /// <exception cref="HttpRequestException">No response was received.</exception>
-    internal async Task<T> CallAsync<T>(Uri method, byte[] frame, MessageParser<T> parser, CancellationToken cancellation)
+    internal async Task<T> CallAsync<T>(
+        Uri method,
+        byte[] frame,
+        MessageParser<T> parser,
+        CancellationToken cancellation
+    )
         where T : IMessage<T>
     {
         using var content = new ByteArrayContent(frame);
@@ -61,13 +68,21 @@ internal sealed class EtcdConnection(int port) : IDisposable
         byte[] body = await response.Content.ReadAsByteArrayAsync(cancellation);
 
         // An error without a body carries its status in the headers instead of in trailers.
-        string status = First(response.TrailingHeaders, "grpc-status") ?? First(response.Headers, "grpc-status") ?? $"HTTP {(int)response.StatusCode}";
+        string status = First(response.TrailingHeaders, "grpc-status")
+            ?? First(response.Headers, "grpc-status")
+            ?? $"HTTP {(int)response.StatusCode}";
         if (status != "0")
         {
-            throw new EtcdCallException(status, First(response.TrailingHeaders, "grpc-message") ?? First(response.Headers, "grpc-message") ?? "");
+            throw new EtcdCallException(
+                status,
+                First(response.TrailingHeaders, "grpc-message") ?? First(response.Headers, "grpc-message") ?? ""
+            );
         }
 
-        return body.Length >= HeadBytes && body[0] == 0 && BinaryPrimitives.ReadInt32BigEndian(body.AsSpan(1)) == body.Length - HeadBytes
+        return
+            body.Length >= HeadBytes
+            && body[0] == 0
+            && BinaryPrimitives.ReadInt32BigEndian(body.AsSpan(1)) == body.Length - HeadBytes
             ? parser.ParseFrom(body.AsSpan(HeadBytes))
             : throw new EtcdCallException(status, $"The answer of {body.Length} bytes is no message.");
     }

@@ -29,9 +29,19 @@ internal sealed class EtcdMember : IAsyncDisposable
     /// <param name="arguments">The arguments for etcd.</param>
     /// <param name="cancellation">Cancels the start and stops the process.</param>
     /// <exception cref="IOException">etcd exited. The reason is on standard error.</exception>
-    internal static async Task<EtcdMember> StartAsync(string script, int port, IEnumerable<string> arguments, CancellationToken cancellation)
+    internal static async Task<EtcdMember> StartAsync(
+        string script,
+        int port,
+        IEnumerable<string> arguments,
+        CancellationToken cancellation
+    )
     {
-        var start = new ProcessStartInfo(script, arguments) { UseShellExecute = false, RedirectStandardInput = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(script, arguments)
+        {
+            UseShellExecute = false,
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        };
         var member = new EtcdMember(Process.Start(start) ?? throw new IOException($"{script} was not started."), port);
         try
         {
@@ -42,7 +52,9 @@ internal sealed class EtcdMember : IAsyncDisposable
         catch (Exception failure)
         {
             await member.DisposeAsync();
-            throw failure is FormatException or ArgumentException ? new IOException("etcd ended at once.", failure) : failure;
+            throw failure is FormatException or ArgumentException
+                ? new IOException("etcd ended at once.", failure)
+                : failure;
         }
     }
 
